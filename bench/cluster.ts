@@ -9,13 +9,14 @@ import {
   type Program,
   startProcessCluster,
 } from '../test/support/cluster.js'
+import { budgets } from './budgets.js'
 import { compared } from './figures.js'
 import type { LoadResult } from './load.js'
 import type { Bench } from './parts.js'
 
 const run = promisify(execFile)
 const seconds = 2
-const rounds = 3
+const rounds = 7
 
 const loads = [
   { name: 'put to three members, 128 in flight', inFlight: 128, connections: 8 },
@@ -36,10 +37,12 @@ export async function clusterLoad({ print }: Bench): Promise<void> {
         { name: 'tsctl', samples: results.map((each) => figure(each.ours)) },
         { name: 'etcd', samples: results.map((each) => figure(each.theirs)) },
       ] as const
+    const goals = load.inFlight > 1 ? budgets.cluster : undefined
     const time = { digits: 2, unit: 'ms' }
-    print(compared(name, ...sides(rateOf), { digits: 0, unit: '/s' }))
+    const slow = { ...time, goal: goals?.slow }
+    print(compared(name, ...sides(rateOf), { digits: 0, unit: '/s', goal: goals?.rate }))
     print(compared(`${name}: latency, median`, ...sides(({ p50Ms }) => p50Ms), time))
-    print(compared(`${name}: latency, 99 of 100`, ...sides(({ p99Ms }) => p99Ms), time))
+    print(compared(`${name}: latency, 99 of 100`, ...sides(({ p99Ms }) => p99Ms), slow))
   }
 }
 

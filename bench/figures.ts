@@ -1,13 +1,15 @@
 // figures.ts: what a measurement says: two figures side by side, their ratio, and the goal that
 // the ratio is held against. Seconds of one machine mean little; the ratio travels.
 
+export type Goal = { readonly atMost: number } | { readonly atLeast: number }
+
 export interface Comparison {
   what: string
   ours: { name: string; text: string }
   theirs: { name: string; text: string }
   /** Ours divided by theirs. */
   ratio: number
-  goal: { atMost: number } | { atLeast: number } | undefined
+  goal: Goal | undefined
 }
 
 /** Writes one line, or a remark. */
@@ -35,7 +37,7 @@ export function compared(
   what: string,
   ours: { name: string; samples: readonly number[] },
   theirs: { name: string; samples: readonly number[] },
-  { digits, unit, goal }: { digits: number; unit: string; goal?: Comparison['goal'] },
+  { digits, unit, goal }: { digits: number; unit: string; goal?: Goal | undefined },
 ): Comparison {
   return {
     what,

@@ -5,8 +5,9 @@ import { execFile } from 'node:child_process'
 import { once } from 'node:events'
 import path from 'node:path'
 import { promisify } from 'node:util'
+import { budgets } from './budgets.js'
 import { fill } from './dataset.js'
-import { compared, median, type Print } from './figures.js'
+import { compared, type Goal, median, type Print } from './figures.js'
 import type { LoadKind, LoadResult } from './load.js'
 import {
   clientEnv,
@@ -35,7 +36,7 @@ export interface Bench {
 const run = promisify(execFile)
 
 const loadSeconds = 2
-const loadRounds = 3
+const loadRounds = 5
 const inFlight = 128
 const connections = 8
 
@@ -54,12 +55,12 @@ export async function serverLoad({ print }: Bench): Promise<void> {
         { name: 'tsctl', samples: rounds.map((round) => figure(round.ours)) },
         { name: theirs.name, samples: rounds.map((round) => figure(round.theirs)) },
       ] as const
-    const rate = { digits: 0, unit: '/s', goal: { atLeast: 1 } }
+    const rate = { digits: 0, unit: '/s', goal: budgets.server[kind].rate }
     const time = { digits: 2, unit: 'ms' }
     print(compared(`${kind}, ${inFlight} in flight`, ...sides(({ rate }) => rate), rate))
     print(compared(`${kind} latency, median`, ...sides(({ p50Ms }) => p50Ms), time))
     print(compared(`${kind} latency, 99 of 100`, ...sides(({ p99Ms }) => p99Ms), time))
-    const cost = { digits: 1, unit: 'us' }
+    const cost = { digits: 1, unit: 'us', goal: budgets.server[kind].cost }
     print(compared(`${kind} processor time of the server`, ...sides(({ costUs }) => costUs), cost))
     const share = median(rounds.flatMap(({ ours, theirs }) => [ours.share, theirs.share]))
     print(`  (the load generator itself was busy ${(share * 100).toFixed(0)} % of the time)`)
@@ -100,7 +101,7 @@ export async function serverStart({ print }: Bench): Promise<void> {
     await using server = await startServer(etcd)
     theirs.push(server.startMs)
   }
-  const settings = { digits: 0, unit: 'ms', goal: { atMost: 0.2 } }
+  const settings = { digits: 0, unit: 'ms', goal: budgets.serverStart }
   const sides = [
     { name: 'tsctl', samples: ours },
     { name: 'etcd', samples: theirs },
@@ -115,7 +116,7 @@ export const largeKeys = { prefix: 'bench/large/', count: 300_000, valueBytes: 2
 export async function largeGet({ server, dir, needLargeKeys, print }: Bench): Promise<void> {
   await needLargeKeys()
   await sideBySide('get of 300,000 keys to a file', print, {
-    goals: { wall: 0.7, peak: 0.4 },
+    goals: budgets.largeGet,
     measure: (program) => {
       const file = path.join(dir, `${program.name}.txt`)
       const words = ['get', '--prefix', largeKeys.prefix]
@@ -129,7 +130,7 @@ export async function snapshotSave({ server, dir, needLargeKeys, print }: Bench)
   await needLargeKeys()
   await fill(server.port, { prefix: 'bench/thick/', count: 24_000, valueBytes: 5_000 })
   await sideBySide('snapshot save of 200 MB', print, {
-    goals: { wall: 1, peak: undefined },
+    goals: budgets.snapshotSave,
     measure: (program) => {
       const words = ['snapshot', 'save', path.join(dir, `${program.name}.db`)]
       return measured(program, words, { env: clientEnv(server.port) })
@@ -137,7 +138,10 @@ export async function snapshotSave({ server, dir, needLargeKeys, print }: Bench)
   })
 }
 
-/** Three runs of each tool by turns. */
+/** Single runs differ by a fifth. */
+const processRounds = 7
+
+/** Runs of each tool by turns. */
 export async function sideBySide(
   what: string,
   print: Print,
@@ -146,14 +150,14 @@ export async function sideBySide(
     theirs: rival = etcdctl,
     measure,
   }: {
-    goals: { wall: number; peak: number | undefined }
+    goals: { wall: Goal; peak?: Goal }
     theirs?: Program
     measure(program: Program): ReturnType<typeof measured>
   },
 ): Promise<void> {
   const ours = { walls: [] as number[], peaks: [] as number[] }
   const theirs = { walls: [] as number[], peaks: [] as number[] }
-  for (let i = 0; i < 3; i++) {
+  for (let i = 0; i < processRounds; i++) {
     for (const [side, program] of [[ours, tsctl] as const, [theirs, rival] as const]) {
       const { wallMs, peakBytes } = await measure(program)
       side.walls.push(wallMs)
@@ -165,10 +169,10 @@ export async function sideBySide(
       { name: 'tsctl', samples: ours[of] },
       { name: rival.name, samples: theirs[of] },
     ] as const
-  const wall = { digits: 0, unit: 'ms', goal: { atMost: goals.wall } }
+  const wall = { digits: 0, unit: 'ms', goal: goals.wall }
   print(compared(what, ...sides('walls'), wall))
-  const goal = goals.peak === undefined ? {} : { goal: { atMost: goals.peak } }
-  print(compared(`${what}: peak memory`, ...sides('peaks'), { digits: 0, unit: 'MiB', ...goal }))
+  const peak = { digits: 0, unit: 'MiB', goal: goals.peak }
+  print(compared(`${what}: peak memory`, ...sides('peaks'), peak))
 }
 
 const watchedEvents = 200_000
@@ -181,7 +185,7 @@ export async function watchEvents({ server, needLargeKeys, print }: Bench): Prom
   const env = clientEnv(server.port)
   const ours: number[] = []
   const theirs: number[] = []
-  for (let i = 0; i < 3; i++) {
+  for (let i = 0; i < processRounds; i++) {
     ours.push(await watched(tsctl, env))
     theirs.push(await watched(etcdctl, env))
   }
@@ -189,7 +193,7 @@ export async function watchEvents({ server, needLargeKeys, print }: Bench): Prom
     { name: 'tsctl', samples: ours },
     { name: 'etcdctl', samples: theirs },
   ] as const
-  const settings = { digits: 0, unit: 'ms', goal: { atMost: 0.8 } }
+  const settings = { digits: 0, unit: 'ms', goal: budgets.watch }
   print(compared('watch of 200,000 events to a pipe', ...sides, settings))
 }
 

@@ -4,8 +4,7 @@ import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import { closeSync, openSync, readFileSync } from 'node:fs'
 import path from 'node:path'
-
-const root = path.join(import.meta.dirname, '..')
+import { checkout } from '../test/support/program.js'
 
 /** A program with the words that come before all others. */
 export interface Program {
@@ -15,7 +14,7 @@ export interface Program {
 
 export const tsctl: Program = {
   name: 'tsctl',
-  words: [process.execPath, path.join(root, 'bin/tsctl.js')],
+  words: [process.execPath, path.join(checkout, 'bin/tsctl.js')],
 }
 export const etcdctl: Program = { name: 'etcdctl', words: ['etcdctl'] }
 /** From etcd 3.5 on; the only one for files from 3.6 on. */

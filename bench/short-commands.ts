@@ -6,36 +6,38 @@ import { once } from 'node:events'
 import { closeSync, existsSync, openSync, read, writeSync } from 'node:fs'
 import path from 'node:path'
 import { promisify } from 'node:util'
-import { type Comparison, compared } from './figures.js'
+import { checkout } from '../test/support/program.js'
+import { budgets } from './budgets.js'
+import { compared, type Goal } from './figures.js'
 import type { Bench } from './parts.js'
 import { bareNode, clientEnv, etcdctl, measured, type Program, start, tsctl } from './processes.js'
 import { bundledServer, secureServer, startServer, tlsFlags } from './servers.js'
 
-const rounds = 25
+const rounds = 49
 
-const commands: Readonly<Record<string, readonly string[]>> = {
+const commonCommands: Readonly<Record<string, readonly string[]>> = {
   get: ['get', 'bench/first'],
   put: ['put', 'bench/second', 'value'],
   'member list': ['member', 'list'],
   'watch, to the first event': ['watch', 'bench/first', '--rev=1'],
+}
+
+const user = ['--user=root:password']
+
+const otherCommands: typeof commonCommands = {
   'get --sort-by': ['get', 'bench/first', '--sort-by=KEY'],
   'put --prev-kv': ['put', 'bench/second', 'value', '--prev-kv'],
   'lease list': ['lease', 'list'],
   'put --ignore-lease': ['put', 'bench/second', 'value', '--ignore-lease'],
   'endpoint health': ['endpoint', 'health'],
-}
-
-const user = ['--user=root:password']
-
-/** These need the whole tool. */
-const otherCommands: typeof commands = {
+  // These need the whole tool.
   'get -w fields': ['get', 'bench/first', '-w', 'fields'],
   'lease grant': ['lease', 'grant', '60'],
   'user list': ['user', 'list'],
   'get --user, authentication is off': ['get', 'bench/first', ...user],
 }
 
-const executableFile = path.join(import.meta.dirname, '../dist/bin/tsctl')
+const executableFile = path.join(checkout, 'dist/bin/tsctl')
 const executable: Program = { name: 'executable', words: [executableFile] }
 
 export async function shortCommands({ dir, server, hasEtcd, print }: Bench): Promise<void> {
@@ -48,7 +50,7 @@ export async function shortCommands({ dir, server, hasEtcd, print }: Bench): Pro
   const hasExecutable = existsSync(executableFile)
   if (!hasExecutable) print('executable: SKIPPED, `npm run build:binary` makes it')
   const ours = hasExecutable ? [executable, tsctl] : [tsctl]
-  const all = { ...commands, ...otherCommands }
+  const all = { ...commonCommands, ...otherCommands }
   const cases = Object.entries(all).map(([what, args]) => ({ what, args, env }))
   await using secure = await startServer(secureServer)
   const overTls = {
@@ -74,19 +76,17 @@ export async function shortCommands({ dir, server, hasEtcd, print }: Bench): Pro
         samples.push(await wallMs(program, program === bareNode ? [] : args, { env, file }))
       }
     }
-    const line = (one: Program, other: Program, goal?: Comparison['goal']): void => {
+    const line = (one: Program, other: Program, goal?: Goal): void => {
       const side = (program: Program) => ({
         name: program.name,
         samples: walls.get(program) ?? [],
       })
-      const settings = { digits: 1, unit: 'ms', ...(goal && { goal }) }
-      print(compared(what, side(one), side(other), settings))
+      print(compared(what, side(one), side(other), { digits: 1, unit: 'ms', goal }))
     }
-    const atMost = what in otherCommands || what === asUser.what ? 1.2 : 1
-    if (hasExecutable) for (const other of theirs) line(executable, other, { atMost })
+    const goal = what in commonCommands ? budgets.commonCommand : budgets.otherCommand
+    if (hasExecutable) for (const other of theirs) line(executable, other, goal)
     for (const other of theirs) line(tsctl, other)
-    // Node takes as long to begin with TLS as for all the rest.
-    line(tsctl, bareNode, what === overTls.what ? undefined : { atMost: 1.8 })
+    line(tsctl, bareNode, what === 'get' ? budgets.getOnNode : undefined)
   }
 }
 

@@ -30,12 +30,12 @@ export async function snapshotFiles(bench: Bench): Promise<void> {
   const file = path.join(dir, 'big.db')
   await writeBigSnapshot(file, snapshotBytes)
   await sideBySide('snapshot status of 1 GB', print, {
-    goals: { wall: 1, peak: undefined },
+    goals: { wall: { atMost: 1 } },
     theirs,
     measure: (program) => measured(program, ['snapshot', 'status', file], { env }),
   })
   await sideBySide('snapshot restore of 1 GB', print, {
-    goals: { wall: 1, peak: undefined },
+    goals: { wall: { atMost: 1 } },
     theirs,
     measure: (program) => restored(program, file, path.join(dir, 'restored')),
   })
@@ -72,7 +72,7 @@ async function saveBig({ dir, print }: Bench, file: string): Promise<void> {
   const there = { ...etcd, args: (at: At) => etcd.args({ ...at, dataDir }) }
   await using server = await startServer(there)
   await sideBySide('snapshot save of 1 GB from etcd', print, {
-    goals: { wall: 1, peak: undefined },
+    goals: { wall: { atMost: 1 } },
     measure: async (program) => {
       const target = path.join(dir, 'saved.db')
       const run = await measured(program, ['snapshot', 'save', target], {

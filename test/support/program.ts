@@ -3,7 +3,8 @@
 import { existsSync } from 'node:fs'
 import path from 'node:path'
 
-const root = path.join(import.meta.dirname, '../..')
+/** Whose build is run: this one, or another that TSCTL_CHECKOUT names, to measure an older one. */
+export const checkout = process.env.TSCTL_CHECKOUT ?? path.join(import.meta.dirname, '../..')
 
 /** Of the single executable; undefined on Node. */
 export const binary = process.env.TSCTL_BINARY
@@ -11,8 +12,8 @@ export const binary = process.env.TSCTL_BINARY
 /** The words that come before a command. The build must be there: `npm test` makes it first. */
 export function programWords(): readonly string[] {
   if (binary !== undefined) return [binary]
-  if (!existsSync(path.join(root, 'dist/tsctl.cjs'))) {
+  if (!existsSync(path.join(checkout, 'dist/tsctl.cjs'))) {
     throw new Error('dist/tsctl.cjs is missing: run `npm run build` first')
   }
-  return [process.execPath, path.join(root, 'bin/tsctl.js')]
+  return [process.execPath, path.join(checkout, 'bin/tsctl.js')]
 }
