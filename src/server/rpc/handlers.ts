@@ -1,4 +1,5 @@
 // handlers.ts: how a service writes down its methods.
+import { unframed } from '../../grpc/frame.js'
 import type { Handler, ServerStream, StreamHandler, UnaryHandler } from '../../grpc/server.js'
 import type { Outcome } from '../apply.js'
 
@@ -30,6 +31,11 @@ export function streamWith(
     ...changes,
   }
 }
+
+/** writeFramed() of any stream: one that does without it gets copies of the messages. */
+export const framedWriter = (stream: ServerStream): NonNullable<ServerStream['writeFramed']> =>
+  stream.writeFramed?.bind(stream) ??
+  (({ bytes, count }) => stream.write(...unframed({ bytes: Buffer.from(bytes), count })))
 
 /** `name`: the service with its package, as in etcdserverpb.KV. */
 export const service = (name: string, methods: Readonly<Record<string, Handler>>): MethodTable =>

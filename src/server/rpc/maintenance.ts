@@ -1,13 +1,11 @@
 // maintenance.ts: the Maintenance service: what a member says of itself, its alarms, its hashes,
 // and its database as a stream.
-import { createHash } from 'node:crypto'
 import { DowngradeInfoSetRequest } from '../../api/gen/membership.js'
 import * as rpc from '../../api/gen/rpc.js'
 import { EtcdError } from '../../api/rpc-errors.js'
 import { clusterVersion, etcdVersion } from '../../api/version.js'
-import type { ServerCall, ServerStream } from '../../grpc/server.js'
+import type { ServerCall } from '../../grpc/server.js'
 import { RpcError, Status } from '../../grpc/status.js'
-import { planDatabase } from '../../storage/bbolt/writer.js'
 import { crc32c } from '../../storage/crc32c.js'
 import { metaKey } from '../../storage/schema.js'
 import { defaultQuotaBytes } from '../config.js'
@@ -17,6 +15,7 @@ import { requestField } from '../proposer.js'
 import { isMemoryFull } from '../quota.js'
 import { expected, type MethodTable, service, streaming, unary } from './handlers.js'
 import type { ServiceParts } from './parts.js'
+import { sendSnapshot } from './snapshot.js'
 
 export function maintenanceService(parts: ServiceParts): MethodTable {
   return service('etcdserverpb.Maintenance', {
@@ -25,7 +24,7 @@ export function maintenanceService(parts: ServiceParts): MethodTable {
     Defragment: unary(() => defragment(parts)),
     Hash: unary(() => hash(parts)),
     HashKV: unary((data) => hashKv(parts, rpc.HashKVRequest.decode(data))),
-    Snapshot: streaming((stream) => snapshot(parts, stream)),
+    Snapshot: streaming((stream) => sendSnapshot(parts, stream)),
     MoveLeader: unary((data) => moveLeader(parts, data)),
     Downgrade: unary((data, call) => downgrade(parts, data, call)),
   })
@@ -112,39 +111,6 @@ async function hashKv(parts: ServiceParts, request: rpc.HashKVRequest): Promise<
 async function moveLeader({ handOver }: ServiceParts, data: Buffer): Promise<Uint8Array> {
   await handOver(BigInt(rpc.MoveLeaderRequest.decode(data).targetID))
   return rpc.MoveLeaderResponse.encode({ header: undefined }).finish()
-}
-
-/** As etcd: pieces small enough that a slow client holds little memory. */
-const blobBytes = 32 * 1024
-
-/**
- * The database in pieces, each with the bytes still to come; then the SHA-256 of them all. The
- * view is taken at the first step, so writes go on meanwhile.
- */
-async function snapshot({ capture, membership }: ServiceParts, stream: ServerStream) {
-  const plan = await planDatabase(capture())
-  const digest = createHash('sha256')
-  let remaining = plan.sizeBytes
-  const response = (blob: Buffer, left: number) =>
-    snapshotResponse(blob, { left, version: membership.storageVersion })
-  for await (const chunk of plan.chunks()) {
-    for (let at = 0; at < chunk.length; at += blobBytes) {
-      const blob = chunk.subarray(at, at + blobBytes)
-      digest.update(blob)
-      remaining -= blob.length
-      await stream.write(response(blob, remaining))
-    }
-  }
-  await stream.write(response(digest.digest(), 0))
-}
-
-function snapshotResponse(blob: Buffer, { left, version }: { left: number; version: string }) {
-  return rpc.SnapshotResponse.encode({
-    header: undefined,
-    remaining_bytes: String(left),
-    blob,
-    version,
-  }).finish()
 }
 
 /**

@@ -4,14 +4,13 @@
 import * as rpc from '../../api/gen/rpc.js'
 import { EtcdError } from '../../api/rpc-errors.js'
 import { checkRead } from '../../apply/permission.js'
-import { unframed } from '../../grpc/frame.js'
 import type { ServerStream } from '../../grpc/server.js'
 import { isStatusCode, Status, statusName } from '../../grpc/status.js'
 import { WatchStream } from '../../mvcc/watch-stream.js'
 import { requestOverheadBytes } from '../config.js'
-import { type MethodTable, service, streaming } from './handlers.js'
+import { framedWriter, type MethodTable, service, streaming } from './handlers.js'
 import type { ServiceParts } from './parts.js'
-import { type Answers, AnswerWriter } from './watch-answers.js'
+import { AnswerWriter } from './watch-answers.js'
 
 /** What this service uses of its member. */
 type WatchParts = Pick<
@@ -115,8 +114,7 @@ function send(
   { answers, figures }: SendOptions,
 ): Promise<void> {
   const take = () => watching.take()
-  const write =
-    stream.writeFramed?.bind(stream) ?? ((framed: Answers) => stream.write(...copies(framed)))
+  const write = framedWriter(stream)
   return new Promise((resolve, reject) => {
     const goOn = () => {
       try {
@@ -141,7 +139,3 @@ function send(
     goOn()
   })
 }
-
-/** For a stream that keeps the messages: their bytes are soon used again. */
-const copies = ({ bytes, count }: Answers): Buffer[] =>
-  unframed({ bytes: Buffer.from(bytes), count })

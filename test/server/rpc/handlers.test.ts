@@ -1,19 +1,24 @@
 // Streams that are another stream with some things done otherwise.
 import { expect, test } from 'vitest'
+import { frames } from '../../../src/grpc/frame.js'
 import type { ServerStream } from '../../../src/grpc/server.js'
-import { streamWith } from '../../../src/server/rpc/handlers.js'
+import { framedWriter, streamWith } from '../../../src/server/rpc/handlers.js'
+
+const streamOf = (ways: Pick<ServerStream, 'write' | 'writeFramed'>): ServerStream => ({
+  path: '/t.S/M',
+  metadata: {},
+  peer: { address: '@' },
+  signal: new AbortController().signal,
+  async *[Symbol.asyncIterator]() {},
+  ...ways,
+})
 
 test('nothing is written past a stream that writes in another way', async () => {
   const written: string[] = []
-  const base: ServerStream = {
-    path: '/t.S/M',
-    metadata: {},
-    peer: { address: '@' },
-    signal: new AbortController().signal,
+  const base = streamOf({
     write: async (...messages) => void written.push(`write ${messages.length}`),
     writeFramed: ({ count }) => void written.push(`framed ${count}`),
-    async *[Symbol.asyncIterator]() {},
-  }
+  })
   const framed = { bytes: Buffer.alloc(5), count: 1 }
   const reads = streamWith(base, { async *[Symbol.asyncIterator]() {} })
   await reads.write(framed.bytes)
@@ -24,4 +29,13 @@ test('nothing is written past a stream that writes in another way', async () => 
   expect(waits.writeFramed).toBeUndefined()
   await streamWith(waits, {}).write(framed.bytes)
   expect(written).toEqual(['waited'])
+})
+
+test('a stream that keeps its messages gets copies of framed ones', async () => {
+  const kept: Uint8Array[] = []
+  const write = framedWriter(streamOf({ write: async (...some) => void kept.push(...some) }))
+  const bytes = frames([Buffer.from('one'), Buffer.from('two')])
+  await write({ bytes, count: 2 })
+  bytes.fill(0)
+  expect(kept.map(String)).toEqual(['one', 'two'])
 })
