@@ -1,7 +1,7 @@
 // history <key|prefix/>: every change that is left of a key, or of all keys below a prefix, the
 // newest last. On a running cluster that is what was not compacted yet.
-import type { KeyValue } from '../api/gen/kv.js'
-import type { Change } from '../api/pair.js'
+import { KeyValue } from '../api/gen/kv.js'
+import type { Change, Pair } from '../api/pair.js'
 import {
   bytes,
   CommandError,
@@ -21,7 +21,7 @@ import { prefixRange } from '../connection/key-range.js'
 import { localText } from '../keyspace/time-word.js'
 import { paintedLine } from '../output/ink.js'
 import { humanSize } from '../output/numbers.js'
-import { type EventRow, eventColumns, type StoredPair } from '../output/pair-columns.js'
+import { type EventRow, eventColumns } from '../output/pair-columns.js'
 import { shownStart, shownText } from '../output/shown-text.js'
 import { cutTo, textWidth } from '../output/text-width.js'
 import type { Decode } from '../output/value.js'
@@ -153,7 +153,7 @@ function rowOf(change: Change, past: Past | undefined): EventRow {
   const { revision, isDeletion, pair, time } = change
   const { key } = pair
   const stored = isDeletion ? { ...nothing, key, modRevision: revision } : pair
-  const previous = past?.exchange(key, isDeletion ? undefined : stored)
+  const previous = past?.exchange(key, isDeletion ? undefined : pair)
   return { event: isDeletion ? 'DELETE' : 'PUT', pair: stored, previous, ...(time && { time }) }
 }
 
@@ -165,30 +165,21 @@ const pastBytesMax = 256 * 1024 * 1024
 
 /** The last value of each key, for the next change of it. */
 class Past {
-  readonly #pairs = new Map<string, KeyValue>()
+  /** Encoded, with a character for each byte: as messages they take three times the memory. */
+  readonly #pairs = new Map<string, string>()
   #sizeBytes = 0
 
   /** Gives what was there before. */
-  exchange(key: Buffer, stored: StoredPair | undefined): KeyValue | undefined {
+  exchange(key: Buffer, pair: Pair | undefined): KeyValue | undefined {
     const name = key.toString('latin1')
-    const previous = this.#pairs.get(name)
-    this.#sizeBytes -= previous?.value.length ?? 0
-    if (stored === undefined) this.#pairs.delete(name)
-    else this.#pairs.set(name, copyOf(stored))
-    this.#sizeBytes += stored?.value.length ?? 0
+    const held = this.#pairs.get(name)
+    const previous = held === undefined ? undefined : KeyValue.decode(Buffer.from(held, 'latin1'))
+    if (pair === undefined) this.#pairs.delete(name)
+    else this.#pairs.set(name, pair.bytes.toString('latin1', pair.from, pair.to))
+    this.#sizeBytes += (pair?.valueSize ?? 0) - (previous?.value.length ?? 0)
     if (this.#sizeBytes <= pastBytesMax) return previous
     throw new CommandError('too many values for --diff: name a key, or a longer prefix', {
       exitCode: 1,
     })
   }
 }
-
-/** A pair keeps all that came with it. */
-const copyOf = (pair: StoredPair): KeyValue => ({
-  key: Buffer.from(pair.key),
-  value: Buffer.from(pair.value),
-  create_revision: String(pair.createRevision),
-  mod_revision: String(pair.modRevision),
-  version: String(pair.version),
-  lease: String(pair.lease),
-})
