@@ -11,6 +11,9 @@ const dist = path.join(__dirname, '..', 'dist')
 /** The screen runs much of the code that other commands only read, so it has caches of its own. */
 const cacheKinds = process.argv.includes('browse') ? ['.browse', ''] : ['']
 
+/** A command that is not over by then has loaded its bundles, and may handle many keys. */
+const shortRunMs = 200
+
 /** What the bundles export, by file name: one asks for another. */
 const loaded = {}
 
@@ -65,7 +68,17 @@ function run(early, given) {
   )
   const words = given ?? processWords()
   takeName()
+  if (!needsServer) setTimeout(spareMemory, shortRunMs).unref()
   main([...named, ...words], processIo(early)).then(endProcess)
+}
+
+/**
+ * On a large machine V8 lets garbage grow to three times what is in use, which is most of the
+ * memory of a command that streams. As much again is enough, and takes no longer. Not at the start:
+ * with another flag V8 refuses the code caches.
+ */
+function spareMemory() {
+  require('node:v8').setFlagsFromString('--heap-growing-percent=100')
 }
 
 /** So that `pkill etcdctl` and `pgrep -f '^etcd'` find it among all that is called node. */
