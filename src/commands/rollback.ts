@@ -16,7 +16,8 @@ import type { PastSpan } from '../connection/past-events.js'
 import { knownPart, type Level, rangesOf } from '../keyspace/level.js'
 import { changesBack, changesTowards, type Planned } from '../keyspace/plan.js'
 import type { SavedPast } from '../keyspace/saved-past.js'
-import { narrowed, type Revisions, touchedKeys } from '../keyspace/touched-keys.js'
+import { keysOfSpans, outerSpan } from '../keyspace/span-keys.js'
+import { narrowed, type Revisions } from '../keyspace/touched-keys.js'
 import { hexId } from '../output/numbers.js'
 
 type States = Pick<Parameters<typeof changesBack>[0], 'older' | 'newer'>
@@ -76,10 +77,7 @@ export const rollbackCommand = defineCommand({
   },
 })
 
-/** More keys would take more memory than a comparison of all. Their values are needed anyway. */
-const limits = { changesMax: 300_000, bytesMax: Number.POSITIVE_INFINITY }
-
-/** What was before and after each of them, with no other keys than those that it changed. */
+/** What was before and after them, with no other keys than those that they changed. */
 async function statesAround(
   ctx: CommandContext,
   revisions: readonly RevisionRange[],
@@ -88,24 +86,27 @@ async function statesAround(
   const { pastEvents } = await ctx.connect()
   // Of the cluster that the flags name: nothing of theirs needs to be closed.
   const at = (revision: number) => openedSource(ctx, { kind: 'cluster', revision })
-  const whole = await Promise.all(
-    revisions.map(async ({ first, last }) => ({
-      older: await at(first - 1),
-      newer: await at(last),
-    })),
-  )
-  const [newest, oldest] = [whole[0]?.newer, whole.at(-1)?.older]
+  const around = async ({ first, last }: Revisions): Promise<States> => ({
+    older: await at(first - 1),
+    newer: await at(last),
+  })
+  const outer = await around(outerSpan(revisions))
   const keys = ranges.slice(0, 1).map(({ key }) => key)
   // Without one of them there is nothing to watch. What is wrong will be told by the comparison.
-  const areThere = await Promise.all([newest?.get(keys), oldest?.get(keys)]).catch(() => undefined)
+  const asked = Promise.all([outer.newer.get(keys), outer.older.get(keys)])
+  const areThere = await asked.catch(() => undefined)
   const options = { deadlineMs: ctx.globals.commandTimeoutMs }
   const past = (span: PastSpan) => pastEvents(span, options)
-  const touched = areThere && (await touchedKeys(past, ranges, revisions, limits))
-  return whole.map(({ older, newer }, index) => {
-    const some = touched?.[index]
-    if (some === undefined) return { older, newer }
-    return { older: narrowed(older, some), newer: narrowed(newer, some) }
-  })
+  const touched = areThere && (await keysOfSpans(past, ranges, revisions))
+  if (touched === undefined) {
+    return revisions.length === 1 ? [outer] : Promise.all(revisions.map(around))
+  }
+  return Promise.all(
+    touched.map(async ({ span, keys }) => {
+      const { older, newer } = await around(span)
+      return { older: narrowed(older, keys), newer: narrowed(newer, keys) }
+    }),
+  )
 }
 
 async function* takenBack(

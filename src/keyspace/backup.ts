@@ -15,9 +15,16 @@ import type { Files } from '../platform/files.js'
 import type { Records } from '../snapshot/records.js'
 import { intervalOf, RecordsSource } from './file.js'
 import { changedSince } from './followed-cluster.js'
-import { type Compared, type Running, type Source, SourceError, tooNew, tooOld } from './source.js'
+import {
+  type Compared,
+  type KeyTexts,
+  type Running,
+  type Source,
+  SourceError,
+  tooNew,
+  tooOld,
+} from './source.js'
 import { localText, timeOf } from './time-word.js'
-import { keysInOrder } from './touched-keys.js'
 
 interface BackupMoment {
   path: string
@@ -106,7 +113,7 @@ class BackupSource extends RecordsSource {
     return pastOf(store, this.#runs, { interval: intervalOf(range), revision })
   }
 
-  async touched(range: KeyRange, other: Compared): Promise<readonly Buffer[] | undefined> {
+  async touched(range: KeyRange, other: Compared): Promise<KeyTexts | undefined> {
     // One key is read at once.
     if (range.range_end.length === 0) return undefined
     const { running } = other
@@ -128,14 +135,14 @@ class BackupSource extends RecordsSource {
   async #changed(
     range: KeyRange,
     revision: number,
-    later: readonly Buffer[] = [],
-  ): Promise<readonly Buffer[] | undefined> {
+    later: KeyTexts = [],
+  ): Promise<KeyTexts | undefined> {
     const { store, revision: own } = this.#parts
     const [after, to] = [Math.min(own, revision), Math.max(own, revision)]
     const wanted = { interval: intervalOf(range), after, to, keysMax: changedMax }
     const found = await changedKeys(store, this.#runs, wanted)
     if (found === undefined) return undefined
-    return keysInOrder(new Set([...found, ...later.map((key) => key.toString('latin1'))]))
+    return [...new Set([...found, ...later])].sort()
   }
 }
 

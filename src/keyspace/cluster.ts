@@ -20,6 +20,7 @@ import {
   type EachOptions,
   type FirstKeys,
   type Found,
+  type KeyTexts,
   type ReadOptions,
   type Running,
   type Source,
@@ -219,7 +220,7 @@ class Cluster implements Source {
     return (await found).map((message) => Number(withoutPairs(message).rest.count))
   }
 
-  async touched(range: KeyRange, other: Compared): Promise<readonly Buffer[] | undefined> {
+  async touched(range: KeyRange, other: Compared): Promise<KeyTexts | undefined> {
     if (!(other instanceof Cluster) || other.timeline !== this.timeline) return undefined
     // One key is read at once, and may be closed to this user: see #readable.
     if (range.range_end.length === 0) return undefined
@@ -234,7 +235,7 @@ class Cluster implements Source {
     const past = (span: PastSpan) => connection.pastEvents(span, { deadlineMs: silenceMaxMs })
     const newest = this.#newest
     const limits = { newest, changesMax: watchedMax, bytesMax: watchedBytes * count }
-    return (await touchedKeys(past, [range], [{ first, last }], limits))?.[0]
+    return touchedKeys(past, { ranges: [range], span: { first, last }, ...limits })
   }
 
   /** Of the leases that there are now, whatever the revision. */

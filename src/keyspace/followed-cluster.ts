@@ -11,7 +11,7 @@ import type { Store } from '../backup/store.js'
 import { openEnd } from '../connection/key-range.js'
 import type { PastSpan } from '../connection/past-events.js'
 import type { Clock } from '../platform/clock.js'
-import type { Running } from './source.js'
+import type { KeyTexts, Running } from './source.js'
 import { touchedKeys } from './touched-keys.js'
 
 /** Of what came since, with its values. */
@@ -38,7 +38,7 @@ export async function changedSince(
   { store, chain, history, clock }: Followed,
   running: Running,
   keysMax: number,
-): Promise<readonly Buffer[] | undefined> {
+): Promise<KeyTexts | undefined> {
   const newest = lastFile(chain)
   const seam = newest?.begin.history === history ? await seamOf(store, chain) : undefined
   if (newest === undefined || seam === undefined) return undefined
@@ -61,6 +61,6 @@ export async function changedSince(
   const span = { first: seam.revision, last: Math.max(seam.revision, revision) }
   const limits = { newest: position.revision, changesMax: keysMax, bytesMax }
   const all = { key: openEnd, range_end: openEnd }
-  const touched = await touchedKeys(past, [all], [span], limits)
-  return isSame(seam, seamAfter(undefined, again)) ? touched?.[0] : undefined
+  const touched = await touchedKeys(past, { ranges: [all], span, ...limits })
+  return isSame(seam, seamAfter(undefined, again)) ? touched : undefined
 }

@@ -9,6 +9,7 @@
 import type { Pair } from '../api/pair.js'
 import { type KeyRange, openEnd, prefixRange } from '../connection/key-range.js'
 import { type Difference, differences } from './compare.js'
+import { eachOf } from './each-key.js'
 import { newPair } from './pairs.js'
 import type { Compared, ReadOptions, Source } from './source.js'
 
@@ -75,9 +76,13 @@ export async function* changesBack(
   const rules = { prune: true, onlyNew: false, leases }
   for (const range of ranges) {
     for await (const found of differences({ before: newer, after: older }, range)) {
-      const current = await now.get(found.map(({ key }) => key))
+      const current: (number | undefined)[] = []
+      const keys = found.map(({ key }) => key)
+      for await (const pairs of eachOf(now, keys, { keysOnly: true })) {
+        for (const pair of pairs) current.push(pair?.modRevision)
+      }
       yield found.map((difference, at) => {
-        const isSame = current[at]?.modRevision === difference.before?.modRevision
+        const isSame = current[at] === difference.before?.modRevision
         return isSame ? planned(difference, rules) : 'newer'
       })
     }

@@ -130,21 +130,19 @@ export class PastWriter {
   }
 }
 
+/** Put together as text: objects for JSON.stringify() took a tenth of the time of a large plan. */
 function lineOf({ key, before, isDeleted }: PastKey, revision: number): string {
-  const held = before && {
-    ...field('value', before.value),
-    ...(before.lease !== 0n && { lease: BigInt.asUintN(64, before.lease).toString(16) }),
-  }
-  return JSON.stringify({
-    ...field('key', key),
-    revision,
-    ...(isDeleted && { isDeleted }),
-    ...held,
-  })
+  const { value, lease = 0n } = before ?? {}
+  const deleted = isDeleted ? ',"isDeleted":true' : ''
+  const held = value === undefined ? '' : `,${field('value', value)}`
+  const leased = lease === 0n ? '' : `,"lease":"${BigInt.asUintN(64, lease).toString(16)}"`
+  return `{${field('key', key)},"revision":${revision}${deleted}${held}${leased}}`
 }
 
-const field = (name: string, bytes: Buffer): Record<string, string> =>
-  isUtf8(bytes) ? { [name]: bytes.toString() } : { [`${name}Base64`]: bytes.toString('base64') }
+const field = (name: string, bytes: Buffer): string =>
+  isUtf8(bytes)
+    ? `"${name}":${JSON.stringify(bytes.toString())}`
+    : `"${name}Base64":"${bytes.toString('base64')}"`
 
 /** What takes revisions back that the cluster itself has forgotten. */
 export interface SavedPast {
@@ -176,11 +174,11 @@ export async function savedPast(
       for (const row of rows) {
         const { endpoints } = row.fields
         if (Array.isArray(endpoints)) isThere = endpoints.some((one) => known.has(one))
-        else if (isAsked(revisionOf(row))) own.add(revisionOf(row))
+        else own.add(revisionOf(row))
       }
     }
     if (!isThere) continue
-    const more = new Set([...own].filter((revision) => !taken.has(revision)))
+    const more = new Set([...own].filter((revision) => isAsked(revision) && !taken.has(revision)))
     for (const revision of more) taken.add(revision)
     if (more.size > 0) parts.push({ name, revisions: more })
   }

@@ -93,7 +93,7 @@ export interface Source {
    * The keys of a range that were changed between this source and another one of its history, in
    * order, and maybe others. Undefined: it takes less to compare all, or nothing is known of them.
    */
-  touched?(range: KeyRange, other: Compared): Promise<readonly Buffer[] | undefined>
+  touched?(range: KeyRange, other: Compared): Promise<KeyTexts | undefined>
   /** Of a cluster that runs: a backup of it asks whether it is the one. */
   readonly running?: Running
   /** Seconds that a lease was granted for; undefined: it is gone. */
@@ -102,6 +102,9 @@ export interface Source {
   /** Gives files free. Connections belong to whoever opened them. */
   close(): Promise<void>
 }
+
+/** Keys in order, with a character for each byte: as Buffers they take several times the memory. */
+export type KeyTexts = readonly string[]
 
 /** What a comparison asks of a side. */
 export type Compared = Pick<Source, 'timeline' | 'pairs' | 'get' | 'touched' | 'running'>

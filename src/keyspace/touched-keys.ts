@@ -10,39 +10,48 @@ import { CompactedError, ContextError } from '../connection/errors.js'
 import { type KeyRange, openEnd } from '../connection/key-range.js'
 import type { PastSpan } from '../connection/past-events.js'
 import { eachOf } from './each-key.js'
-import { sideOf } from './exported.js'
-import type { Compared } from './source.js'
+import type { Compared, KeyTexts } from './source.js'
 
 export interface Revisions {
   readonly first: number
   readonly last: number
 }
 
+export type Past = (span: PastSpan) => AsyncIterable<readonly Change[]>
+
 /**
  * etcd reads all that came since for each thousand revisions that it tells. What wrote 500,000 keys
  * has about as many as this.
  */
-const revisionsMax = 4000
+export const revisionsMax = 4000
 
-/** What a watch may bring before all keys are compared instead. It tells values, too. */
-interface WatchLimits {
+/** With what a watch may bring before all keys are compared instead. It tells values, too. */
+interface Watched {
+  ranges: readonly KeyRange[]
+  span: Revisions
   /** Of the store, if it is known. */
   newest?: number
+  revisionsMax?: number
   changesMax: number
   bytesMax: number
 }
 
-/** For each span, in key order. Undefined: comparing all keys takes less, or is what is allowed. */
-export async function touchedKeys(
-  past: (span: PastSpan) => AsyncIterable<readonly Change[]>,
-  ranges: readonly KeyRange[],
-  spans: readonly Revisions[],
-  { newest = 0, changesMax, bytesMax }: WatchLimits,
-): Promise<readonly (readonly Buffer[])[] | undefined> {
-  const from = Math.min(...spans.map(({ first }) => first))
-  const to = Math.max(...spans.map(({ last }) => last))
-  if (Math.max(to, newest) - from >= revisionsMax) return undefined
-  const found = spans.map(() => new Set<string>())
+/** Undefined: comparing all keys takes less, or is what is allowed. */
+export async function touchedKeys(past: Past, watched: Watched): Promise<KeyTexts | undefined> {
+  const found = new Set<string>()
+  const isKnown = await watchKeys(past, watched, (key) => found.add(key))
+  return isKnown ? [...found].sort() : undefined
+}
+
+/** Tells each change, those of a range by revision. False: it has not told all, as above. */
+export async function watchKeys(
+  past: Past,
+  watched: Watched,
+  onChange: (key: string, revision: number) => void,
+): Promise<boolean> {
+  const { ranges, span, newest = 0, changesMax, bytesMax } = watched
+  const { first: from, last: to } = span
+  if (Math.max(to, newest) - from >= (watched.revisionsMax ?? revisionsMax)) return false
   let [count, bytes] = [0, 0]
   try {
     for (const range of ranges) {
@@ -51,36 +60,44 @@ export async function touchedKeys(
       for await (const changes of past({ range, from, to, isLastKnown, needsEnd: true })) {
         count += changes.length
         bytes = changes.reduce((sum, { pair }) => sum + pair.sizeBytes, bytes)
-        if (count > changesMax || bytes > bytesMax) return undefined
+        if (count > changesMax || bytes > bytesMax) return false
         for (const { revision, pair } of changes) {
-          const at = spans.findIndex(({ first, last }) => revision >= first && revision <= last)
-          found[at]?.add(pair.key.toString('latin1'))
+          onChange(pair.bytes.toString('latin1', pair.keyFrom, pair.keyTo), revision)
         }
       }
     }
+    return true
   } catch (error) {
     const isExpected = [CompactedError, ContextError, EtcdError].some((one) => error instanceof one)
-    if (isExpected) return undefined
+    if (isExpected) return false
     throw error
   }
-  return found.map(keysInOrder)
 }
 
-/** Of texts with a character for each byte. */
-export const keysInOrder = (keys: Iterable<string>): Buffer[] =>
-  [...keys].sort().map((key) => Buffer.from(key, 'latin1'))
+/** So many keys are bytes at a time: as many as a cluster is asked for at once. */
+const askedMax = 4096
 
-/** A source as if it had no other keys than these, which are in order. */
-export function narrowed(source: Compared, keys: readonly Buffer[]): Compared {
+/** A source as if it had no other keys than these. */
+export function narrowed(source: Compared, keys: KeyTexts): Compared {
   return {
     // Values are read at once: most of them have changed.
     timeline: {},
     async *pairs(range, { detail = 'keys', isWanted = () => true } = {}) {
-      const inside = keys.filter((key) => sideOf(key, range) === 0)
-      for await (const found of eachOf(source, inside, { keysOnly: detail === 'keys' })) {
-        yield found.filter((pair) => pair !== undefined).filter(isWanted)
+      const inside = within(keys, range)
+      for (let at = 0; at < inside.length; at += askedMax) {
+        const some = inside.slice(at, at + askedMax).map((key) => Buffer.from(key, 'latin1'))
+        for await (const found of eachOf(source, some, { keysOnly: detail === 'keys' })) {
+          yield found.filter((pair) => pair !== undefined).filter(isWanted)
+        }
       }
     },
     get: (some) => source.get(some),
   }
+}
+
+function within(keys: KeyTexts, range: KeyRange): KeyTexts {
+  const [from, end] = [range.key.toString('latin1'), range.range_end.toString('latin1')]
+  if (end === '') return keys.filter((key) => key === from)
+  const isOpen = range.range_end.equals(openEnd)
+  return keys.filter((key) => key >= from && (isOpen || key < end))
 }

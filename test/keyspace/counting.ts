@@ -2,20 +2,33 @@
 import { withoutPairs } from '../../src/api/range-rest.js'
 import type { Connection } from '../../src/connection/connect.js'
 
-/** The same connection, and how many keys it was given. */
-export function counting(real: Connection): { connection: Connection; keysRead: () => number } {
-  let keysRead = 0
+interface Counting {
+  connection: Connection
+  keysRead(): number
+  callCount(): number
+}
+
+/** The same connection, and how many keys it was given in how many calls. */
+export function counting(real: Connection): Counting {
+  let [keysRead, callCount] = [0, 0]
   const counted = (message: Buffer): Buffer => {
     keysRead += withoutPairs(message).count
     return message
   }
   const connection: Connection = {
     ...real,
-    rangeRaw: async (...call) => counted(await real.rangeRaw(...call)),
-    manyRanges: async (...call) => (await real.manyRanges(...call)).map(counted),
+    async rangeRaw(...call) {
+      callCount++
+      return counted(await real.rangeRaw(...call))
+    },
+    async manyRanges(...call) {
+      callCount++
+      return (await real.manyRanges(...call)).map(counted)
+    },
     async *rangeStream(...call) {
+      callCount++
       for await (const message of real.rangeStream(...call)) yield counted(message)
     },
   }
-  return { connection, keysRead: () => keysRead }
+  return { connection, keysRead: () => keysRead, callCount: () => callCount }
 }

@@ -131,6 +131,34 @@ test('rollback --changes restores every key that nobody touched since', async ()
   )
 })
 
+test('rollback --changes of several spans does what each of them does alone', async () => {
+  const plan = async (chosen: string, spans: string): Promise<string[]> => {
+    const words = ['rollback', chosen, '--changes', spans, '--dry-run', '--diff', '-w', 'jsonl']
+    const { code, said } = await tsctl(words)
+    expect(code).toBe(0)
+    return said.split('\n').filter((line) => line.startsWith('{'))
+  }
+  const turns = fc.array(fc.tuple(writes, fc.boolean()), { minLength: 3, maxLength: 7 })
+  let changeCount = 0
+  await fc.assert(
+    fc.asyncProperty(turns, prefix, async (all, chosen) => {
+      let revision = await emptied()
+      const spans: string[] = []
+      for (const [some, isTaken] of all) {
+        const last = await history(some.slice(0, 3))
+        if (isTaken && last > revision) spans.push(`${revision + 1}-${last}`)
+        revision = Math.max(revision, last)
+      }
+      fc.pre(spans.length > 1)
+      const expected = (await Promise.all(spans.map((span) => plan(chosen, span)))).flat()
+      expect((await plan(chosen, spans.join())).sort()).toEqual(expected.sort())
+      changeCount += expected.length
+    }),
+    { ...settings, numRuns: 40 },
+  )
+  expect(changeCount).toBeGreaterThan(0)
+})
+
 /** Keys that were put or deleted after a revision. */
 async function changedSince(revision: number): Promise<Set<string>> {
   const all = { key: Buffer.of(0), range_end: Buffer.of(0) }

@@ -38,6 +38,36 @@ test.each([[[]], [['app/']]])(
   },
 )
 
+test('an undo reads no more for the writes of others between its revisions', async () => {
+  await using server = await startEmbedded({ storage: 'memory' })
+  const real = await open(server.endpoint)
+  const write = async (keys: readonly string[], text: string): Promise<string | undefined> => {
+    const value = Buffer.from(text)
+    const success = keys.map((key) => ({ request_put: { key: Buffer.from(key), value } }))
+    return (await real.kv.txn({ success })).header?.revision
+  }
+  const parts = Array.from({ length: 50 }, (_, part) =>
+    Array.from({ length: 20 }, (_, at) => `app/${1000 + part * 20 + at}`),
+  )
+  for (const keys of parts) await write(keys, 'old')
+  const revisions: unknown[] = []
+  for (const keys of parts) {
+    revisions.push(await write(keys, 'new'))
+    // More in all than are watched for one span.
+    await Promise.all(Array.from({ length: 100 }, () => write(['other'], '')))
+  }
+  const { connection, keysRead, callCount } = counting(await open(server.endpoint))
+  const words = ['rollback', 'app/', '--changes', revisions.join()]
+  const { stdout } = await run(words, { connection: () => connection })
+  expect(stdout.toString()).toBe('1000 written, 0 deleted\n')
+  // Before, after and now, for each of the two passes.
+  expect(keysRead()).toBeLessThanOrEqual(6 * 1000)
+  expect(callCount()).toBeLessThan(parts.length)
+  const { kvs } = await real.kv.range(prefixRange(Buffer.from('app/')))
+  expect(kvs.map(({ value }) => `${value}`)).toEqual(Array(1000).fill('old'))
+  await real.close()
+})
+
 test('what differs from the past is found among the keys that were touched', async () => {
   await using server = await startEmbedded({ storage: 'memory' })
   const real = await open(server.endpoint)
@@ -103,7 +133,8 @@ test('no server reads a long history for a few revisions of long ago', async () 
   }
   const limits = { newest: 9000, changesMax: 10, bytesMax: 10 }
   const range = { key: openEnd, range_end: openEnd }
-  expect(await touchedKeys(past, [range], [{ first: 10, last: 12 }], limits)).toBeUndefined()
+  const span = { first: 10, last: 12 }
+  expect(await touchedKeys(past, { ranges: [range], span, ...limits })).toBeUndefined()
 })
 
 const text = (pair: Pair | undefined): string | undefined => pair && String(pair.value)
