@@ -220,10 +220,11 @@ class Past {
 
   #heardOther(rest: WatchResponse, hasEvent: boolean, stream: ClientStream): void {
     if (rest.created && rest.canceled) {
-      if (this.#span.needsEnd) throw new EtcdError('permissionDenied')
       this.#isOtherWaiting = false
       this.#refusals++
       this.isOver = this.#refusals >= refusalsMin
+      // Not sooner: an event at the last revision may still tell the end.
+      if (this.isOver && this.#span.needsEnd) throw new EtcdError('permissionDenied')
     }
     if (!hasEvent || rest.watch_id === this.#otherId) return
     this.#isOtherWaiting = false

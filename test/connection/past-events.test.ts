@@ -148,26 +148,37 @@ test('events are awaited that come behind those of a watch that is asked for the
   expect(found).toEqual(batches.flat())
 })
 
-test('an old etcd that tells a user of some keys no end is not taken at its silence', async () => {
+/** An etcd 3.4 as a user of some keys sees it. The event at 50 comes with the third refusal. */
+function refusingEtcd({ hasEvent }: { hasEvent: boolean }): Calls {
   const answers = new MessageQueue({ pause() {}, resume() {}, leave() {} })
-  let watches = 0
+  const answer = (message: DeepPartial<WatchResponse>): void =>
+    answers.push(Buffer.from(WatchResponse.encode(WatchResponse.fromPartial(message)).finish()))
+  let refusals = -1
   const stream: Partial<ClientStream> = {
     async write() {
-      const canceled = watches++ > 0
-      answers.push(
-        Buffer.from(
-          WatchResponse.encode(
-            WatchResponse.fromPartial({ watch_id: `${watches}`, created: true, canceled }),
-          ).finish(),
-        ),
-      )
+      refusals++
+      answer({ watch_id: `${refusals}`, created: true, canceled: refusals > 0 })
+      if (hasEvent && refusals === 3) answer({ events: [{ kv: { key, mod_revision: '50' } }] })
     },
     cancel() {},
     [Symbol.asyncIterator]: () => answers,
   }
-  const calls: Calls = { ...roundsOfOldEtcd([]), stream: () => stream as ClientStream }
+  return { ...roundsOfOldEtcd([]), stream: () => stream as ClientStream }
+}
+
+test('an old etcd that tells a user of some keys no end is not taken at its silence', async () => {
   const span = { range: one, from: 1, to: 50, needsEnd: true }
-  await expect(pastEvents(calls, span).next()).rejects.toMatchObject({ code: 'permissionDenied' })
+  const events = pastEvents(refusingEtcd({ hasEvent: false }), span)
+  await expect(events.next()).rejects.toMatchObject({ code: 'permissionDenied' })
+})
+
+test('an event at the last revision tells that user the end', async () => {
+  const span = { range: one, from: 1, to: 50, needsEnd: true }
+  const found: number[] = []
+  for await (const changes of pastEvents(refusingEtcd({ hasEvent: true }), span)) {
+    found.push(...changes.map(({ revision }) => revision))
+  }
+  expect(found).toEqual([50])
 })
 
 test('a server that is slow is asked for nothing else where the last event is known', async () => {
