@@ -96,11 +96,15 @@ export async function firstDenied(
       return (await among(some.slice(0, half))) ?? among(some.slice(half))
     }
   }
+  const waiting: PlannedChange[][] = []
+  const amongWaiting = async (): Promise<Buffer | undefined> =>
+    (await Promise.all(waiting.splice(0).map(among))).find((key) => key !== undefined)
   for await (const portion of portions(changes)) {
-    const denied = await among(portion)
+    if (waiting.push(portion) < underWayMax) continue
+    const denied = await amongWaiting()
     if (denied !== undefined) return denied
   }
-  return undefined
+  return amongWaiting()
 }
 
 /** No key has a version below 0. */
