@@ -11,13 +11,14 @@ import type { Pair } from '../api/pair.js'
 import { withoutPairs } from '../api/range-rest.js'
 import { EtcdError } from '../api/rpc-errors.js'
 import type { CallOptions } from '../connection/calls.js'
+import { openEnd } from '../connection/key-range.js'
 import { pairsOf } from './pairs.js'
 import type { EachOptions, Found, Source } from './source.js'
 
 /** Values of a portion, unless it is one key. */
 const portionBytes = 4 * 1024 * 1024
 
-/** Of any source. Sources that are far away have a way of their own. */
+/** Of any source. Clusters and files have ways of their own. */
 export function eachOf(
   source: Pick<Source, 'get' | 'each'>,
   keys: readonly Buffer[],
@@ -42,6 +43,31 @@ async function* oneByOne(
     bytes = 0
   }
   if (found.length > 0) yield found
+}
+
+/**
+ * Of a file, in which a key costs as much by itself as twenty in a row. It reads on from the first
+ * key until there are more others than wanted ones, and finds the rest one by one.
+ */
+export async function* eachInRow(
+  source: Pick<Source, 'get' | 'pairs'>,
+  keys: readonly Buffer[],
+  { keysOnly = false }: EachOptions = {},
+): AsyncGenerator<Found, void, undefined> {
+  const [first] = keys
+  let [doneCount, readCount] = [0, 0]
+  if (first !== undefined && keys.length >= rangedMin && areAscending(keys)) {
+    // Without an end, so that one reading of a file serves later questions, too.
+    const range = { key: first, range_end: openEnd }
+    for await (const pairs of source.pairs(range, { detail: keysOnly ? 'keys' : 'values' })) {
+      const found = among(keys.slice(doneCount), pairs)
+      doneCount += found.length
+      readCount += pairs.length
+      if (found.length > 0) yield found
+      if (doneCount === keys.length || readCount > 2 * doneCount) break
+    }
+  }
+  yield* oneByOne(source, keys.slice(doneCount))
 }
 
 /** All at the revision of a source. */
@@ -106,7 +132,10 @@ export class KeyPicker {
     const limit = String(2 * keys.length)
     try {
       const message = await this.#ranges.range({ ...request, limit }, { receiveMaxBytes })
-      if (!withoutPairs(message).rest.more) return among(keys, message)
+      if (!withoutPairs(message).rest.more) {
+        const found = among(keys, [...pairsOf(message)].flat())
+        return keys.map((_, at) => found[at])
+      }
     } catch (error) {
       // A user may be allowed to read these keys and nothing between them.
       const isDenied = error instanceof EtcdError && error.code === 'permissionDenied'
@@ -137,19 +166,16 @@ const isTooLarge = (error: unknown): boolean =>
 const areAscending = (keys: readonly Buffer[]): boolean =>
   keys.every((key, at) => at === 0 || key.compare(keys[at - 1] ?? key) > 0)
 
-/** What an answer has of these keys, which are in order as its pairs are. */
-function among(keys: readonly Buffer[], message: Buffer): Found {
+/** What pairs in a row have of these keys, as far as they reach. Both are in order. */
+function among(keys: readonly Buffer[], pairs: readonly Pair[]): Found {
   const found: (Pair | undefined)[] = []
-  for (const pairs of pairsOf(message)) {
-    for (const pair of pairs) {
-      const { key } = pair
-      while (found.length < keys.length && (keys[found.length] ?? key).compare(key) < 0) {
-        found.push(undefined)
-      }
-      if (keys[found.length]?.equals(key)) found.push(pair)
+  for (const pair of pairs) {
+    for (let key = keys[found.length]; key !== undefined; key = keys[found.length]) {
+      const order = key.compare(pair.bytes, pair.keyFrom, pair.keyTo)
+      if (order <= 0) found.push(order === 0 ? pair : undefined)
+      if (order >= 0) break
     }
   }
-  while (found.length < keys.length) found.push(undefined)
   return found
 }
 

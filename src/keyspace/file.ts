@@ -8,7 +8,17 @@ import type { Interval } from '../snapshot/interval.js'
 import { KeyReader } from '../snapshot/key-reader.js'
 import { openMemberRecords } from '../snapshot/member-records.js'
 import { openRecords, type Records } from '../snapshot/records.js'
-import { type ReadOptions, type Source, SourceError, tooNew, tooOld, type Usage } from './source.js'
+import { eachInRow } from './each-key.js'
+import {
+  type EachOptions,
+  type Found,
+  type ReadOptions,
+  type Source,
+  SourceError,
+  tooNew,
+  tooOld,
+  type Usage,
+} from './source.js'
 
 interface FileOptions {
   path: string
@@ -80,6 +90,10 @@ export class RecordsSource implements Source {
     const pairs: (Pair | undefined)[] = []
     for (const key of keys) pairs.push(await this.#reader.get(key))
     return pairs
+  }
+
+  each(keys: readonly Buffer[], options?: EachOptions): AsyncIterable<Found> {
+    return eachInRow(this, keys, options)
   }
 
   async counts(ranges: readonly KeyRange[]): Promise<number[]> {

@@ -4,7 +4,8 @@ import { expect, test } from 'vitest'
 import { type DeepPartial, type RangeRequest, RangeResponse } from '../../src/api/gen/rpc.js'
 import type { CallOptions } from '../../src/connection/calls.js'
 import { RpcError, Status } from '../../src/grpc/status.js'
-import { KeyPicker } from '../../src/keyspace/each-key.js'
+import { eachInRow, KeyPicker } from '../../src/keyspace/each-key.js'
+import { listedKeys } from './listed-keys.js'
 
 interface Asked {
   calls: number
@@ -86,4 +87,44 @@ test('large values come a few at a time, also behind many small ones', async () 
   const found = await picked(pickerFor(store, asked), names)
   expect(found.filter((one) => one?.endsWith(' 1400000'))).toHaveLength(40)
   expect(asked.largestAnswer).toBeLessThan(17_000_000)
+})
+
+/** What a file with these keys gives, and what it took. */
+async function inRow(there: readonly string[], wanted: readonly string[]) {
+  const listed = listedKeys(there)
+  const single = listedKeys(there)
+  let singleCount = 0
+  const source: Parameters<typeof eachInRow>[0] = {
+    pairs: (range) => listed.pairs(range, { firstMax: 20 }),
+    async get([key = Buffer.alloc(0)]) {
+      singleCount++
+      const range = { key, range_end: Buffer.concat([key, Buffer.of(0)]) }
+      for await (const [pair] of single.pairs(range)) return [pair]
+      return [undefined]
+    },
+  }
+  const found: (string | undefined)[] = []
+  const keys = wanted.map((name) => Buffer.from(name))
+  for await (const pairs of eachInRow(source, keys)) {
+    found.push(...pairs.map((pair) => pair && `${pair.value}`))
+  }
+  return { found, singleCount, rowCount: listed.pairsRead }
+}
+
+test('any keys of a file are found, in their order', async () => {
+  const name = fc.integer({ min: 0, max: 200 }).map((one) => String(one).padStart(6, '0'))
+  const names = fc.uniqueArray(name, { maxLength: 150, size: 'max' })
+  await fc.assert(
+    fc.asyncProperty(names, names, fc.boolean(), async (there, wanted, isSorted) => {
+      const asked = isSorted ? wanted.toSorted() : wanted
+      const expected = asked.map((one) => (there.includes(one) ? one : undefined))
+      expect((await inRow(there, asked)).found).toEqual(expected)
+    }),
+  )
+})
+
+test('keys of a file are read in a row only as long as they stand side by side', async () => {
+  const there = numbered(10_000)
+  expect(await inRow(there, numbered(1000))).toMatchObject({ singleCount: 0 })
+  expect(await inRow(there, numbered(100, 100))).toMatchObject({ singleCount: 99, rowCount: 20 })
 })
