@@ -2,7 +2,7 @@
 // oldest snapshot still tells, and each change since then with the time at which it came.
 import { type Change, Pair } from '../api/pair.js'
 import { changesIn } from '../snapshot/changes.js'
-import { keyAt, type RecordBlock } from '../snapshot/history.js'
+import { keyAt } from '../snapshot/history.js'
 import { type Interval, isInside } from '../snapshot/interval.js'
 import type { Placed } from '../snapshot/key-window.js'
 import { BrokenListError } from '../snapshot/newest.js'
@@ -13,7 +13,7 @@ import { type ChangesFile, heardIn, type Run } from './chain.js'
 import { frameKind, type Piece, readPieces } from './frames.js'
 import { openIndex } from './key-index.js'
 import { momentRecords } from './moment.js'
-import { ChangeBlock, isOfChanges } from './records.js'
+import { ChangeBlock, changeAt, isOfChanges } from './records.js'
 import type { Store } from './store.js'
 
 export interface PastOptions {
@@ -173,22 +173,10 @@ function* changesInPiece(
     const block = new ChangeBlock({ ...piece, frames: [frame] }, { after: 0, place: 0, file })
     for (let at = 0; at < block.count; at++) {
       if (!isInside(block.bytes, keyAt({ file }, block, at), interval)) continue
-      yield changeAt(block, at, (revision) => times.of(revision, frame.time))
+      const { revision, isDeletion, pair } = changeAt(block, at)
+      yield { revision, isDeletion, pair, time: times.of(revision, frame.time) }
     }
   }
-}
-
-function changeAt(
-  block: RecordBlock,
-  at: number,
-  timeOf: (revision: number) => Change['time'],
-): Change {
-  const { bytes } = block
-  const revision = Number(bytes.readBigUInt64BE(block.keyStart(at)))
-  const pair = new Pair(bytes, block.valueStart(at), block.valueEnd(at))
-  const isDeletion = block.valueStart(at) - block.keyStart(at) === tombstoneKeySize
-  const time = timeOf(revision)
-  return { revision, isDeletion, pair, ...(time && { time }) }
 }
 
 /** Between which times changes happened, given that both come in order. */

@@ -2,7 +2,7 @@
 // a database can be made of them and its hash is that of the cluster.
 //
 //     size:u32  revision  KeyValue          size: of both; bit 31 is set for a deletion
-import type { Change } from '../api/pair.js'
+import { type Change, Pair } from '../api/pair.js'
 import { fieldAt, pairTag } from '../api/wire.js'
 import type { RecordBlock } from '../snapshot/history.js'
 import { CorruptionError } from '../storage/errors.js'
@@ -106,6 +106,15 @@ export class ChangeBlock implements RecordBlock {
   valueEnd(index: number): number {
     return this.#ends[index] ?? 0
   }
+}
+
+export const revisionAt = (block: RecordBlock, at: number): number =>
+  Number(block.bytes.readBigUInt64BE(block.keyStart(at)))
+
+export function changeAt(block: RecordBlock, at: number): Change {
+  const pair = new Pair(block.bytes, block.valueStart(at), block.valueEnd(at))
+  const isDeletion = block.valueStart(at) - block.keyStart(at) === tombstoneKeySize
+  return { revision: revisionAt(block, at), isDeletion, pair }
 }
 
 /** A place in a file, from which it can be read by who knows what was before. */

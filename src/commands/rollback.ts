@@ -16,6 +16,7 @@ import type { PastSpan } from '../connection/past-events.js'
 import { knownPart, type Level, rangesOf } from '../keyspace/level.js'
 import { changesBack, changesTowards, type Planned } from '../keyspace/plan.js'
 import type { SavedPast } from '../keyspace/saved-past.js'
+import type { Source } from '../keyspace/source.js'
 import { keysOfSpans, outerSpan } from '../keyspace/span-keys.js'
 import { narrowed, type Revisions } from '../keyspace/touched-keys.js'
 import { hexId } from '../output/numbers.js'
@@ -84,9 +85,14 @@ async function statesAround(
   ranges: readonly KeyRange[],
 ): Promise<readonly States[]> {
   const { pastEvents } = await ctx.connect()
-  // Of the cluster that the flags name: nothing of theirs needs to be closed.
-  const at = (revision: number) => openedSource(ctx, { kind: 'cluster', revision })
-  const around = async ({ first, last }: Revisions): Promise<States> => ({
+  // They end with the process. One that the cluster has compacted is a moment of its backup.
+  const opened = new Map<number, Promise<Source>>()
+  const at = (revision: number): Promise<Source> => {
+    const source = opened.get(revision) ?? openedSource(ctx, { kind: 'cluster', revision })
+    opened.set(revision, source)
+    return source
+  }
+  const around = async ({ first, last }: Revisions) => ({
     older: await at(first - 1),
     newer: await at(last),
   })
@@ -96,11 +102,10 @@ async function statesAround(
   const asked = Promise.all([outer.newer.get(keys), outer.older.get(keys)])
   const areThere = await asked.catch(() => undefined)
   const options = { deadlineMs: ctx.globals.commandTimeoutMs }
-  const past = (span: PastSpan) => pastEvents(span, options)
+  const past = (span: PastSpan) =>
+    outer.older.changesUntil?.(span.range, span.to) ?? pastEvents(span, options)
   const touched = areThere && (await keysOfSpans(past, ranges, revisions))
-  if (touched === undefined) {
-    return revisions.length === 1 ? [outer] : Promise.all(revisions.map(around))
-  }
+  if (touched === undefined) return Promise.all(revisions.map(around))
   return Promise.all(
     touched.map(async ({ span, keys }) => {
       const { older, newer } = await around(span)

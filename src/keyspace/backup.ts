@@ -2,7 +2,7 @@
 // newest. What it does not have is refused, with the nearest moments that it has.
 import type { Change } from '../api/pair.js'
 import { type Chain, lastFile, type Run, readChain } from '../backup/chain.js'
-import { changedKeys } from '../backup/changed-keys.js'
+import { changedKeys, changesBetween, filesBetween } from '../backup/changed-keys.js'
 import { kindOf } from '../backup/file-names.js'
 import { coverageOf, momentAt, momentRecords } from '../backup/moment.js'
 import { pastOf } from '../backup/past.js'
@@ -111,6 +111,12 @@ class BackupSource extends RecordsSource {
   override changes(range: KeyRange): AsyncIterable<readonly Change[]> {
     const { store, revision } = this.#parts
     return pastOf(store, this.#runs, { interval: intervalOf(range), revision })
+  }
+
+  changesUntil(range: KeyRange, to: number): AsyncIterable<readonly Change[]> | undefined {
+    const { store, revision: after } = this.#parts
+    const files = filesBetween(this.#runs, { after, to })
+    return files && changesBetween(store, files, { interval: intervalOf(range), after, to })
   }
 
   async touched(range: KeyRange, other: Compared): Promise<KeyTexts | undefined> {

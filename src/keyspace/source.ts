@@ -87,13 +87,15 @@ export interface Source {
   usage(range: KeyRange): AsyncIterable<readonly Usage[]>
   /** The pairs of these keys, with their values, in the same order; undefined: no such key. */
   get(keys: readonly Buffer[]): Promise<(Pair | undefined)[]>
-  /** The same for any number of keys: see eachOf(). Only sources that are far away have it. */
+  /** The same for any number of keys: see eachOf(). */
   each?(keys: readonly Buffer[], options?: EachOptions): AsyncIterable<Found>
   /**
    * The keys of a range that were changed between this source and another one of its history, in
    * order, and maybe others. Undefined: it takes less to compare all, or nothing is known of them.
    */
   touched?(range: KeyRange, other: Compared): Promise<KeyTexts | undefined>
+  /** Of a backup: the changes behind its revision, up to `to`. Undefined: it lacks some of them. */
+  changesUntil?(range: KeyRange, to: number): AsyncIterable<readonly Change[]> | undefined
   /** Of a cluster that runs: a backup of it asks whether it is the one. */
   readonly running?: Running
   /** Seconds that a lease was granted for; undefined: it is gone. */

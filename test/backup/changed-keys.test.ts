@@ -1,7 +1,7 @@
 // The keys that were changed between any two revisions of a backup, in however many files they are.
 import { expect, test } from 'vitest'
 import { finishedFiles, readChain } from '../../src/backup/chain.js'
-import { changedKeys } from '../../src/backup/changed-keys.js'
+import { changedKeys, changesBetween, filesBetween } from '../../src/backup/changed-keys.js'
 import { writeIndex } from '../../src/backup/key-index.js'
 import { folderStore } from '../../src/backup/store.js'
 import { ChainWriter } from '../../src/backup/writer.js'
@@ -40,6 +40,12 @@ test.each([1, 2, 3])('all changed keys are told, and no others, by seed %i', asy
       const expected = new Set(between.map(([, key]) => key).filter((key) => /[b-f]/.test(key)))
       const found = await changedKeys(store, runs, { interval, after, to, keysMax: 5 })
       expect(found).toEqual(after < lost && to >= lost ? undefined : expected)
+      const files = filesBetween(runs, { after, to }) ?? []
+      const told: [number, string][] = []
+      for await (const changes of changesBetween(store, files, { interval, after, to })) {
+        for (const { revision, pair } of changes) told.push([revision, `${pair.key}`])
+      }
+      expect(told).toEqual(found ? between.filter(([, key]) => expected.has(key)) : [])
     }
   }
 })
