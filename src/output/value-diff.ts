@@ -3,7 +3,7 @@
 //
 //     -replicas: 1            ~ spec.replicas: 1 -> 3
 //     +replicas: 3            + spec.paused: true
-import { isUtf8 } from 'node:buffer'
+import { isAscii, isUtf8 } from 'node:buffer'
 import { bufferOf } from '../api/quote.js'
 import { humanSize } from './numbers.js'
 import { shortened, withoutControls } from './shown-text.js'
@@ -87,9 +87,15 @@ const isLine = (value: Value): value is Uint8Array =>
 /** Values may be a megabyte on one line: no string is made of all of that. */
 function lineStart(mark: string | undefined, value: Uint8Array): string {
   const text = bufferOf(value.subarray(0, shownBytesMax)).toString()
-  let length = 1
+  return shortened(withoutControls(`${mark}${text}`), 1 + textLength(value))
+}
+
+/** That a string of this UTF-8 would have. */
+function textLength(value: Uint8Array): number {
+  if (isAscii(value)) return value.length
+  let length = 0
   for (const byte of value) if ((byte & 0xc0) !== 0x80) length += byte < 0xf0 ? 1 : 2
-  return shortened(withoutControls(`${mark}${text}`), length)
+  return length
 }
 
 function sizeLines(before: Uint8Array | undefined, after: Uint8Array | undefined): string[] {
