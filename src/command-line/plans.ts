@@ -3,6 +3,7 @@
 import type { Connection } from '../connection/connect.js'
 import type { KeyRange } from '../connection/key-range.js'
 import { applyChanges, firstDenied } from '../keyspace/apply.js'
+import { learnTtls } from '../keyspace/lease-ttls.js'
 import { type Level, rangesOf } from '../keyspace/level.js'
 import {
   type LeaseRule,
@@ -158,8 +159,9 @@ async function summaryOf(ctx: CommandContext, plan: Plan): Promise<Summary> {
       )
     }
   }
+  const ttls = plan.ttlOf && (await learnTtls(new Map(), leases.keys(), plan.ttlOf))
   for (const [lease, key] of leases) {
-    if (plan.ttlOf === undefined || (await plan.ttlOf(lease)) !== undefined) continue
+    if (ttls === undefined || ttls.get(lease) !== undefined) continue
     const problem = `nothing written: how long the lease of ${shownText(key)} lives is not known`
     throw new CommandError(`${problem}; choose --leases skip or drop`, { exitCode: 1 })
   }

@@ -7,6 +7,7 @@ import { fromHelp, separatorOf, sourceWord, withSource } from '../command-line/s
 import { localPath, ValueError } from '../command-line/values.js'
 import type { KeyRange } from '../connection/key-range.js'
 import { type ExportHeader, type ExportRow, exportVersion } from '../keyspace/export-file.js'
+import { type LeaseTtls, learnTtls } from '../keyspace/lease-ttls.js'
 import { knownPart, rangesOf } from '../keyspace/level.js'
 import type { Source } from '../keyspace/source.js'
 import { jsonText, type Value } from '../output/value.js'
@@ -71,7 +72,7 @@ export const exportCommand = defineCommand({
       const revision = await source.revision()
       const origin = { tsctlExport: exportVersion, from: source.name, ...level }
       const header = { ...origin, revision, count }
-      const rows = rowsOf(source, ranges, rememberedTtls(source))
+      const rows = rowsOf(source, ranges)
       if ('folder' in to) {
         const { exportToFolder } = await import('./export/folder.js')
         return exportToFolder(ctx, { folder: to.folder, level, header, rows })
@@ -106,27 +107,18 @@ interface Layout {
 async function* rowsOf(
   source: Source,
   ranges: readonly KeyRange[],
-  ttlOf: (lease: bigint) => Promise<number | undefined>,
 ): AsyncGenerator<readonly ExportRow[], void, undefined> {
+  const ttls: LeaseTtls = new Map()
   for (const range of ranges) {
     for await (const pairs of source.pairs(range, { detail: 'values' })) {
-      const rows: ExportRow[] = []
-      for (const { key, value, lease: id } of pairs) {
+      const leases = pairs.map(({ lease }) => lease)
+      await learnTtls(ttls, leases, (lease) => source.ttlOf(lease))
+      yield pairs.map(({ key, value }, at) => {
+        const id = leases[at] ?? 0n
         const lease = id === 0n ? undefined : BigInt.asUintN(64, id).toString(16)
-        rows.push({ key, value, lease, ttl: id === 0n ? undefined : await ttlOf(id) })
-      }
-      yield rows
+        return { key, value, lease, ttl: ttls.get(id) }
+      })
     }
-  }
-}
-
-/** Many keys have the same lease. */
-function rememberedTtls(source: Source): (lease: bigint) => Promise<number | undefined> {
-  const known = new Map<bigint, Promise<number | undefined>>()
-  return (lease) => {
-    const ttl = known.get(lease) ?? source.ttlOf(lease)
-    known.set(lease, ttl)
-    return ttl
   }
 }
 
