@@ -6,7 +6,9 @@ import path from 'node:path'
 import { Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
 import { encoded, type Records, writeRecords } from '../scripts/big-snapshot.js'
+import { revisionRanges } from '../src/command-line/undo.js'
 import { type Connection, connect } from '../src/index.js'
+import { operationsMax } from '../src/keyspace/each-key.js'
 import { encodeRevision } from '../src/storage/schema.js'
 import { startFollower } from './backup.js'
 import type { Bench } from './parts.js'
@@ -129,6 +131,11 @@ async function runs(
   await run('diff of two keys', ['diff', '--from', `${two - 1}`], flat)
   await run('diff --from', ['diff', '--from', `${some}`])
   await run('diff --from --keys-only', ['diff', '--keys-only', '--from', `${some}`])
+  for (const [what, othersCount] of [['quiet', 0] as const, ['busy', 25] as const]) {
+    const changes = await rewritten(connection, { size, othersCount })
+    const undo = ['rollback', '/app/', '--changes', changes]
+    await run(`undo of an import, ${what}`, undo, { ...inProportion, ...soon })
+  }
   const before = await changedLargely(connection, size / 10_000)
   await run('diff of values of 1.4 MB', ['diff', '--from', `${before}`])
   await run('find with a glob', ['find', '--name', '*1*1*1*1*1*1*1*x'])
@@ -173,6 +180,29 @@ async function deleted({ kv }: Connection, from: string, end: string): Promise<n
   const range = { key: Buffer.from(from), range_end: Buffer.from(end) }
   return Number((await kv.deleteRange(range)).header?.revision)
 }
+
+/**
+ * Writes the keys below /app/ as an import does, while others write so many keys between two of its
+ * transactions. Returns the revisions as its undo names them.
+ */
+async function rewritten(
+  { kv }: Connection,
+  { size, othersCount }: { size: number; othersCount: number },
+): Promise<string> {
+  const puts = Array.from({ length: size / 10 }, (_, at) => {
+    const key = Buffer.from(`/app/${String(10 * at).padStart(8, '0')}`)
+    return { request_put: { key, value: Buffer.concat([value, Buffer.from('!')]) } }
+  })
+  const revisions: number[] = []
+  for (let at = 0; at < puts.length; at += operationsMax) {
+    const { header } = await kv.txn({ success: puts.slice(at, at + operationsMax) })
+    revisions.push(Number(header?.revision))
+    await Promise.all(Array.from({ length: othersCount }, () => kv.put({ key: other })))
+  }
+  return revisionRanges(revisions)
+}
+
+const other = Buffer.from('/other')
 
 /** Writes some of the largest values there may be, each twice; the revision between the two. */
 async function changedLargely({ kv }: Connection, count: number): Promise<number> {
