@@ -1,5 +1,5 @@
-// budgets.ts: what tsctl may take beside etcd and etcdctl 3.7, as ratios. The table of budgets in
-// docs/measurements.md has the same goals.
+// budgets.ts: what tsctl may take beside etcd and etcdctl 3.7, as ratios. The tables in
+// docs/measurements.md have the same goals.
 
 export const budgets = {
   /** Whole processes of the executable: `get`, `put`, `member list` and `watch`; all others. */

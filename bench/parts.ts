@@ -89,11 +89,14 @@ export async function load({ port, pid }: MeasuredServer, kind: LoadKind): Promi
   }
 }
 
+/** etcd waits for a random time, up to a second, before it elects itself. */
+const startRounds = 15
+
 /** From the spawn of a server with an empty directory to its answer to a put. */
 export async function serverStart({ print }: Bench): Promise<void> {
   const ours: number[] = []
   const theirs: number[] = []
-  for (let i = 0; i < 5; i++) {
+  for (let i = 0; i < startRounds; i++) {
     {
       await using server = await startServer(bundledServer)
       ours.push(server.startMs)
