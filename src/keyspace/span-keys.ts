@@ -24,7 +24,7 @@ export const outerSpan = (spans: readonly Revisions[]): Revisions => ({
   last: spans.reduce((most, { last }) => Math.max(most, last), 0),
 })
 
-/** Single spans keep their order. Undefined: all keys have to be compared for each of them. */
+/** The outer span first, then the others in their order. Undefined: compare all keys for each. */
 export async function keysOfSpans(
   past: Past,
   ranges: readonly KeyRange[],

@@ -43,7 +43,7 @@ export async function touchedKeys(past: Past, watched: Watched): Promise<KeyText
   return isKnown ? [...found].sort() : undefined
 }
 
-/** Tells each change, those of a range by revision. False: it has not told all, as above. */
+/** Tells the changes of each range by revision. False: it gave up; compare all keys then. */
 export async function watchKeys(
   past: Past,
   watched: Watched,
@@ -74,7 +74,7 @@ export async function watchKeys(
   }
 }
 
-/** So many keys are bytes at a time: as many as a cluster is asked for at once. */
+/** Keys that are turned into bytes at a time: as many as a cluster is asked for at once. */
 const askedMax = 4096
 
 /** A source as if it had no other keys than these. */

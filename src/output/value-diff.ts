@@ -90,7 +90,7 @@ function lineStart(mark: string | undefined, value: Uint8Array): string {
   return shortened(withoutControls(`${mark}${text}`), 1 + textLength(value))
 }
 
-/** That a string of this UTF-8 would have. */
+/** The length that this UTF-8 would have as a string. */
 function textLength(value: Uint8Array): number {
   if (isAscii(value)) return value.length
   let length = 0

@@ -38,11 +38,9 @@ export async function sendSnapshot(
 
 /** An answer is valid until the next one is made. */
 function answerMaker(version: Buffer): (blob: Buffer, remaining: number) => Framed {
-  const sizeOf = (blobSize: number, remaining: number): number =>
-    numberSize(remaining) + fieldSize(blobSize) + fieldSize(version.length)
-  const bytes = Buffer.allocUnsafeSlow(
-    messageHeadBytes + sizeOf(blobBytes, Number.MAX_SAFE_INTEGER),
-  )
+  const sizeMax =
+    numberSize(Number.MAX_SAFE_INTEGER) + fieldSize(blobBytes) + fieldSize(version.length)
+  const bytes = Buffer.allocUnsafeSlow(messageHeadBytes + sizeMax)
   return (blob, remaining) => {
     let at = writeNumber(bytes, messageHeadBytes, tag.remainingBytes, remaining)
     at = writeField(bytes, at, tag.blob, blob)
