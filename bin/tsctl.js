@@ -11,8 +11,8 @@ const dist = path.join(__dirname, '..', 'dist')
 /** The screen runs much of the code that other commands only read, so it has caches of its own. */
 const cacheKinds = process.argv.includes('browse') ? ['.browse', ''] : ['']
 
-/** A command that is not over by then has loaded its bundles, and may handle many keys. */
-const shortRunMs = 200
+/** By then a command has loaded most of its code, and has no answer of many keys yet. */
+const shortRunMs = 100
 
 /** What the bundles export, by file name: one asks for another. */
 const loaded = {}
