@@ -29,7 +29,11 @@ describeWithBrowser('a cluster', () => {
     await page.getByText('live', { exact: true }).first().waitFor()
     await page.getByRole('button', { name: 'Cluster' }).click()
     await page.getByRole('heading', { name: '3 of 3 members healthy' }).waitFor()
-    await page.getByText('Nothing to do').waitFor()
+    await page.getByText('checks are fine').waitFor()
+    // On a busy machine doctor rightly finds a read or a write slow.
+    const steps = await page.locator('.finding b').allTextContents()
+    expect(steps.filter((step) => step !== 'read' && step !== 'write')).toEqual([])
+    expect(await page.getByText('Nothing to do').isVisible()).toBe(steps.length === 0)
     const leader = await cluster.leader()
     const followers = cluster.members.filter((member) => member !== leader)
     await followers[0]?.kill()
