@@ -46,7 +46,7 @@ async function* oneByOne(
 }
 
 /**
- * Of a file, in which a key costs as much by itself as twenty in a row. It reads on from the first
+ * Of a file, in which a key costs far more by itself than in a row. It reads on from the first
  * key until there are more others than wanted ones, and finds the rest one by one.
  */
 export async function* eachInRow(
