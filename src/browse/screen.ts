@@ -42,8 +42,10 @@ const tickMs = 2000
 /** Resolves when the user has left the screen. */
 export async function runScreen(parts: ScreenParts): Promise<void> {
   const desk = await parts.desks.at(undefined)
-  const screen = new Screen(parts, { desk, start: await desk.answers.start({}) })
+  const start = await desk.answers.start({})
   const { clock, signal, onResize, size } = parts
+  if (signal.aborted) return
+  const screen = new Screen(parts, { desk, start })
   const ticking = clock.every(tickMs, () => screen.tell({ what: 'tick', now: clock.wall() }))
   const stopResizing = onResize(() => screen.resized(size()))
   const quit = (): void => screen.end()

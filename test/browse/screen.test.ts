@@ -152,6 +152,15 @@ test('a process that is ended waits for its editor, and gives the terminal back'
   expect([screen.isRaw(), [...screen.terminal.modes]]).toEqual([false, ['25']])
 })
 
+test('SIGTERM while a file is being opened ends it before there is a screen', async () => {
+  const file = path.join(folder, 'opened.db')
+  await run('snapshot', 'save', file)
+  const screen = start(['--from', file])
+  screen.interrupt()
+  await screen.ended
+  expect([screen.isRaw(), screen.terminal.text().trim()]).toEqual([false, ''])
+})
+
 test('a read-only context, a file and the past are not changed', async () => {
   await run('put', 'k', 'v')
   const file = path.join(folder, 'keys.db')

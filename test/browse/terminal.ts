@@ -86,7 +86,7 @@ export interface Browsing {
   readonly terminal: TerminalText
   /** Whether single keys are handed over, as a shell does not want them. */
   isRaw(): boolean
-  /** As SIGTERM does. */
+  /** As SIGTERM does; before the command catches signals, as soon as it does. */
   interrupt(): void
   /** What is on the terminal behind the screen. */
   said(): string
@@ -123,11 +123,14 @@ export function browse(
   const stdout = Object.assign(new PassThrough(), { isTTY: true, ...size })
   stdout.resume()
   const callbacks = new Set<(signal: 'SIGTERM') => void>()
+  let isSignalDue = false
   const ended = main(['browse', ...words], {
     ...{ stdin: keyboard, stdout, stderr, env: { ...patience, ...env } },
     ...{ clock: systemClock, random: systemRandom, files: systemFiles },
     onInterrupt(callback) {
       callbacks.add(callback)
+      if (isSignalDue) queueMicrotask(() => callback('SIGTERM'))
+      isSignalDue = false
       return () => callbacks.delete(callback)
     },
     stayAwake: () => () => undefined,
@@ -151,6 +154,7 @@ export function browse(
     ...{ terminal, ended },
     isRaw: () => isRaw,
     interrupt: () => {
+      isSignalDue = callbacks.size === 0
       for (const callback of [...callbacks]) callback('SIGTERM')
     },
     sent: () => sent,
