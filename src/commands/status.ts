@@ -6,6 +6,7 @@ import { surveyed } from '../command-line/endpoints.js'
 import { shortDurationMs } from '../command-line/values.js'
 import type { MemberView } from '../connection/cluster-view.js'
 import { verdictOf } from '../connection/majority.js'
+import { pause } from '../connection/retry.js'
 import { type Column, cellText, titleOf } from '../output/column.js'
 import type { Paint } from '../output/ink.js'
 import { newTableShow } from '../output/shown-text.js'
@@ -48,7 +49,7 @@ async function watchStatus(ctx: CommandContext, limitMs: number): Promise<void> 
     else if (known !== undefined && endsWithVerdict(ctx)) await ctx.write('\n')
     await show(ctx, reports)
     known = reports.map(({ member }) => member)
-    await pause(ctx)
+    await pause(ctx, pauseMs, { signal: ctx.signal }).catch(() => {})
   }
 }
 
@@ -71,16 +72,6 @@ async function show(ctx: CommandContext, reports: readonly MemberView[]): Promis
   const { text, isWell } = verdictOf(reports)
   const isColored = ctx.globals.writeOut !== 'markdown'
   await ctx.write(`${gap}${isColored ? ctx.paint(isWell ? 'good' : 'bad', text) : text}\n`)
-}
-
-function pause({ clock, signal }: CommandContext): Promise<void> {
-  return new Promise((resolve) => {
-    const timer = clock.after(pauseMs, resolve)
-    signal.addEventListener('abort', () => {
-      timer.cancel()
-      resolve()
-    })
-  })
 }
 
 /** The first to go comes first. */
