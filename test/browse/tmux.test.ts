@@ -41,6 +41,11 @@ describeWithTmux('in a real terminal', () => {
     }).catch(() => {
       throw new Error(`${pattern} never came. The screen:\n${tmux('capture-pane', '-p')}`)
     })
+  /** Keys that are typed before the prompt may still go to the screen. */
+  const prompts = (): Promise<string> => shows(/^ready>\s*(?![\s\S])/m)
+  /** Whether the second screen, the mouse and the cursor are on. */
+  const modes = (): string =>
+    tmux('display-message', '-p', '#{alternate_on} #{mouse_any_flag} #{cursor_flag}').trim()
   const value = async (key: string): Promise<string> =>
     (await tsctl.run(['get', key, '--print-value-only'], env)).stdout.trim()
 
@@ -49,7 +54,8 @@ describeWithTmux('in a real terminal', () => {
     folder = await mkdtemp(path.join(tmpdir(), 'tmux-'))
     env = { ETCDCTL_ENDPOINTS: server.endpoint, TSCTL: programWords().join(' ') }
     for (const mode of ['live', 'broken']) await tsctl.run(['put', '/app/mode', mode], env)
-    tmux('new-session', '-d', '-x', '100', '-y', '24', 'exec /bin/sh')
+    tmux('new-session', '-d', '-x', '100', '-y', '24', "PS1='ready> ' exec /bin/sh")
+    await prompts()
   })
   afterAll(async () => {
     tmux('kill-server')
@@ -79,10 +85,12 @@ describeWithTmux('in a real terminal', () => {
   test('Ctrl-Z leads to the shell and fg back, and at the end all is as it was', async () => {
     press('C-z')
     await shows(/Stopped|Suspended/)
+    await prompts()
     press('fg', 'Enter')
     await shows(/▸ \/app\/mode/)
     press('q')
     await shows(/undo: tsctl .* rollback \/app\/mode --changes \d+/)
+    await prompts()
     press('clear; echo typed $((6 * 7))', 'Enter')
     await shows(/^typed 42$/m)
   })
@@ -100,9 +108,12 @@ describeWithTmux('in a real terminal', () => {
   test('SIGTERM gives the terminal back', async () => {
     press('clear; $TSCTL browse', 'Enter')
     await shows(/▸ \/app\//)
+    expect(modes()).toBe('1 1 0')
     const [, pid] = /(\d+)/.exec(tmux('list-panes', '-F', '#{pane_pid}')) ?? []
     const children = execFileSync('ps', ['-o', 'pid=', '--ppid', pid ?? '']).toString()
     for (const child of children.trim().split(/\s+/)) process.kill(Number(child), 'SIGTERM')
+    await prompts()
+    expect(modes()).toBe('0 0 1')
     press('clear; echo typed $((6 * 8))', 'Enter')
     await shows(/^typed 48$/m)
   })

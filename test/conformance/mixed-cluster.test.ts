@@ -72,13 +72,16 @@ describeWithEtcd('a cluster of etcd and tsctl', () => {
       await sameHash(cluster.members)
       await member.stop('SIGKILL')
       await rm(member.dataDir, { recursive: true })
-      await expect(member.start()).rejects.toThrow(/ended with 1.*has already been bootstrapped/s)
+      const refusal = /ended with 1.*has already been bootstrapped/s
+      await expect(member.start()).rejects.toThrow(refusal)
       if (one === 'etcd') return
       // Nor when they start later than it. An etcd would go on by itself.
       await Promise.all([first.stop('SIGKILL'), second.stop('SIGKILL')])
-      const alone = member.start()
-      await Promise.all([first.start(), second.start()])
-      await expect(alone).rejects.toThrow(/ended with 1.*has already been bootstrapped/s)
+      await Promise.all([
+        expect(member.start()).rejects.toThrow(refusal),
+        first.start(),
+        second.start(),
+      ])
     },
   )
 
