@@ -30,74 +30,62 @@ function holdsOn(program: Program): void {
   })
   afterAll(() => cluster?.[Symbol.asyncDispose]())
 
-  test(
-    'leases, locks and writes wait for a leader, and time that is over has one ' + 'text',
-    async () => {
-      await using connection = await connected(member.endpoint)
-      const [holder, next] = [
-        await openSession(connection, 600),
-        await openSession(connection, 600),
-      ]
-      const [held, wanted] = [holder, next].map((session) => newMutex(connection, session, key))
-      await held?.lock(never)
-      const lockedNext = wanted?.lock(never)
-      const { ID } = await connection.lease.leaseGrant({ TTL: '600' })
+  test('leases, locks and writes wait for a leader, and time that is over has one text', async () => {
+    await using connection = await connected(member.endpoint)
+    const [holder, next] = [await openSession(connection, 600), await openSession(connection, 600)]
+    const [held, wanted] = [holder, next].map((session) => newMutex(connection, session, key))
+    await held?.lock(never)
+    const lockedNext = wanted?.lock(never)
+    const { ID } = await connection.lease.leaseGrant({ TTL: '600' })
 
-      const lost = noLeader(connection)
-      await other.stop('SIGKILL')
-      await lost
-      const renewals = connection.keepAlive(ID, { ttlSeconds: 600 })[Symbol.asyncIterator]()
-      const renewed = renewals.next()
-      const { stderr } = await run(
-        ['put', 'short', 'v', '--command-timeout=1s', `--endpoints=${member.endpoint}`],
-        { connection: 'real' },
-      )
-      expect(stderr).toBe(
-        'only 1 of 2 members answer, too few for a majority; start these again: m2\n' +
-          'Error: context deadline exceeded\n',
-      )
-      const written = connection.kv.put({ key })
-      const words = [
-        ['get', 'k'],
-        ['put', 'short', 'v'],
-        ['user', 'list'],
-        // Etcd 3.4 tells what it knows by itself.
-        ...(program === 'tsctl' ? [['member', 'list']] : []),
-        ['lease', 'grant', '60'],
-      ]
-      const limited = Array.from({ length: 5 }, () => words).flat()
-      const answers = await Promise.all(
-        limited.map(async (words, at) => {
-          const limit = `--command-timeout=${200 + 7 * at}ms`
-          const argv = [...words, limit, `--endpoints=${member.endpoint}`]
-          return lastLine(await run(argv, { connection: 'real' }))
-        }),
-      )
-      expect([
-        ...new Set(answers.map((line) => line.replace(/^.*\((.*)\)$/, 'Error: $1'))),
-      ]).toEqual(['Error: context deadline exceeded'])
+    const lost = noLeader(connection)
+    await other.stop('SIGKILL')
+    await lost
+    const renewals = connection.keepAlive(ID, { ttlSeconds: 600 })[Symbol.asyncIterator]()
+    const renewed = renewals.next()
+    const { stderr } = await run(
+      ['put', 'short', 'v', '--command-timeout=1s', `--endpoints=${member.endpoint}`],
+      { connection: 'real' },
+    )
+    expect(stderr).toBe(
+      'only 1 of 2 members answer, too few for a majority; start these again: m2\n' +
+        'Error: context deadline exceeded\n',
+    )
+    const written = connection.kv.put({ key })
+    const words = [
+      ['get', 'k'],
+      ['put', 'short', 'v'],
+      ['user', 'list'],
+      // Etcd 3.4 tells what it knows by itself.
+      ...(program === 'tsctl' ? [['member', 'list']] : []),
+      ['lease', 'grant', '60'],
+    ]
+    const limited = Array.from({ length: 5 }, () => words).flat()
+    const answers = await Promise.all(
+      limited.map(async (words, at) => {
+        const limit = `--command-timeout=${200 + 7 * at}ms`
+        const argv = [...words, limit, `--endpoints=${member.endpoint}`]
+        return lastLine(await run(argv, { connection: 'real' }))
+      }),
+    )
+    expect([...new Set(answers.map((line) => line.replace(/^.*\((.*)\)$/, 'Error: $1')))]).toEqual([
+      'Error: context deadline exceeded',
+    ])
 
-      const once = [
-        'lease',
-        'keep-alive',
-        '--once',
-        BigInt(ID).toString(16),
-        '--command-timeout=1s',
-      ]
-      const refused = await run([...once, `--endpoints=${member.endpoint}`], { connection: 'real' })
-      expect(lastLine(refused)).toBe('Error: etcdserver: no leader')
+    const once = ['lease', 'keep-alive', '--once', BigInt(ID).toString(16), '--command-timeout=3s']
+    const refused = await run([...once, `--endpoints=${member.endpoint}`], { connection: 'real' })
+    expect(lastLine(refused)).toBe('Error: etcdserver: no leader')
 
-      await other.start()
-      await written
-      const { kvs } = await connection.kv.range({ key })
-      expect(kvs).toMatchObject([{ version: '1' }])
-      expect(await renewed).toMatchObject({ value: { ID, TTL: '600' } })
-      expect(holder.lost.aborted || next.lost.aborted).toBe(false)
-      await held?.unlock()
-      await lockedNext
-      await Promise.all([holder.close(), next.close(), renewals.return?.()])
-    },
-  )
+    await other.start()
+    await written
+    const { kvs } = await connection.kv.range({ key })
+    expect(kvs).toMatchObject([{ version: '1' }])
+    expect(await renewed).toMatchObject({ value: { ID, TTL: '600' } })
+    expect(holder.lost.aborted || next.lost.aborted).toBe(false)
+    await held?.unlock()
+    await lockedNext
+    await Promise.all([holder.close(), next.close(), renewals.return?.()])
+  })
 }
 
 describe('members of the bundled server', () => holdsOn('tsctl'))

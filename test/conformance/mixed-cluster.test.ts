@@ -69,6 +69,8 @@ describeWithEtcd('a cluster of etcd and tsctl', () => {
         ClusterMember,
         ClusterMember,
       ]
+      // Only with the next entry does an etcd write down that the last start was committed.
+      await put(first, 'k', 'v')
       await sameHash(cluster.members)
       await member.stop('SIGKILL')
       await rm(member.dataDir, { recursive: true })

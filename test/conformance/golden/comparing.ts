@@ -29,10 +29,16 @@ export function expected(one: Case, stage: Stage): Comparable {
 }
 
 function masked({ exit, stdout, stderr }: Outcome, one: Case): Comparable {
-  const { volatile, usage_omitted: isUsageOmitted } = one
+  const { name, volatile, usage_omitted: isUsageOmitted } = one
   // The usage was left out of the recording; each tool has its own.
   const shown = isUsageOmitted ? '' : canonical(stdout, volatile)
-  return { exit, stdout: shown, stderr: interfaceLines(stderr, one) }
+  return { exit, stdout: withoutRenewals(shown, name), stderr: interfaceLines(stderr, one) }
+}
+
+/** How often a lease is renewed before the next step ends that depends on the machine's speed. */
+function withoutRenewals(shown: string, name: string): string {
+  const isTimed = /^lease\/keep-alive(-revoked)?\//.test(name)
+  return isTimed ? shown.replace(/^(.*TTL.*\n)\1+/m, '$1') : shown
 }
 
 /** Log lines of libraries, and how a tool asks the terminal, are nobody's interface. */

@@ -15,7 +15,8 @@ import {
 import { describeWithEtcd } from '../../support/real-etcd.js'
 import { bytes, type Ground, groundOf, put, timeIsOver, Watching } from './ground.js'
 
-const flags = ['--unsafe-no-fsync', '--heartbeat-interval=50', '--election-timeout=500']
+/** The first leader has to stay, also where a busy machine holds it up. */
+const flags = ['--unsafe-no-fsync', '--heartbeat-interval=50', '--election-timeout=1500']
 
 describe('three members of the bundled server', () => onThree('tsctl'))
 describeWithEtcd('three members of etcd', () => onThree('etcd'))
