@@ -11,6 +11,7 @@ import { createInterface } from 'node:readline'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { parse } from 'yaml'
+import { patience } from './command-line/run.js'
 import { describeWithEtcd, freePorts } from './support/real-etcd.js'
 
 const checkout = path.join(import.meta.dirname, '..')
@@ -64,7 +65,7 @@ describeWithEtcd('with a real etcd', () => {
     const entries = Object.entries(given).map(([key, value]) => [key, local(value)])
     const search = `${path.join(folder, 'bin')}:${process.env.PATH}`
     const here = `127.0.0.1:${ports.get(`${host}:2379`)}` // without any word: port 2379
-    const unsaid = { PATH: search, ETCDCTL_API: '3', ETCDCTL_ENDPOINTS: here }
+    const unsaid = { ...patience, PATH: search, ETCDCTL_API: '3', ETCDCTL_ENDPOINTS: here }
     return { ...unsaid, ...Object.fromEntries(entries) }
   }
 

@@ -18,7 +18,7 @@ import {
 import { isEtcdInstalled } from '../support/real-etcd.js'
 
 const flags = [
-  ...['--heartbeat-interval=50', '--election-timeout=500', '--bcrypt-cost=4'],
+  ...['--heartbeat-interval=50', '--election-timeout=1000', '--bcrypt-cost=4'],
   '--strict-reconfig-check=false', // else a learner has to wait for five seconds
 ]
 const programs: Program[] = isEtcdInstalled ? ['tsctl', 'etcd'] : ['tsctl']

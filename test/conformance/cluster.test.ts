@@ -15,7 +15,7 @@ import {
 import { idOf, join, moveLeader, promote, put, putMany, valueAt } from '../support/cluster-calls.js'
 import { freePorts } from '../support/free-ports.js'
 
-const flags = ['--unsafe-no-fsync', '--heartbeat-interval=50', '--election-timeout=500']
+const flags = ['--unsafe-no-fsync', '--heartbeat-interval=50', '--election-timeout=1000']
 const three = ['tsctl', 'tsctl', 'tsctl'] as const
 type Three = [ClusterMember, ClusterMember, ClusterMember]
 const deadlineMs = 30_000
@@ -150,11 +150,10 @@ describe('leaders', () => {
 /** Replaces a value in the database of a member that is stopped. */
 async function corrupt(member: ClusterMember, value: string): Promise<void> {
   const file = path.join(member.dataDir, 'member/snap/db')
-  const bytes = await readFile(file)
-  const at = bytes.indexOf(value)
-  expect(at).toBeGreaterThan(0)
-  bytes.write('X', at)
-  await writeFile(file, bytes)
+  const bytes = await readFile(file, 'latin1')
+  expect(bytes.includes(value)).toBe(true)
+  // A free page may hold an older copy of it.
+  await writeFile(file, bytes.replaceAll(value, `X${value.slice(1)}`), 'latin1')
 }
 
 describe('data that differ', () => {

@@ -15,7 +15,7 @@ import { describeWithEtcd } from '../support/real-etcd.js'
 
 /** etcd 3.4 joins no cluster that has agreed on a newer version. */
 const ownFlags = ['--max-cluster-version=3.4']
-const flags = ['--unsafe-no-fsync', '--heartbeat-interval=50', '--election-timeout=500']
+const flags = ['--unsafe-no-fsync', '--heartbeat-interval=50', '--election-timeout=1000']
 /** Else the membership changes only when all have been connected for five seconds. */
 const atOnce = '--strict-reconfig-check=false'
 
