@@ -124,6 +124,7 @@ const startBundled = ({ name, token, quotaBytes }: MemberPlan, place: Place): Pr
       listenPeerUrls: [place.peerUrl],
       initialAdvertisePeerUrls: [place.peerUrl],
       bcryptCost: 4,
+      unsafeNoFsync: true, // as etcd here: recorded time limits leave none for a slow disk
       ...(quotaBytes !== undefined && { quotaBackendBytes: quotaBytes }),
     },
   })
