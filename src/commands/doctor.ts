@@ -10,6 +10,7 @@ import {
 } from '../command-line/context.js'
 import { withCommands } from '../command-line/explanation.js'
 import { sourceWord, withContexts, withSource } from '../command-line/sources.js'
+import { shortDurationMs } from '../command-line/values.js'
 import { mixOf } from '../connection/cluster-view.js'
 import { steps } from '../connection/diagnosis.js'
 import type { Column } from '../output/column.js'
@@ -35,16 +36,22 @@ export const doctorCommand = defineCommand({
         '--from <source>',
         'check a data directory, a snapshot, a backup, or the objects in a cluster',
       )
-      .option('--strict', 'also end with exit code 1 for a warning', false),
+      .option('--strict', 'also end with exit code 1 for a warning', false)
+      .addOption<{ timeout: number }>(
+        command
+          .createOption('--timeout <duration>', 'how long each question to a member may take')
+          .default(usualLimitMs, '1s')
+          .argParser(shortDurationMs),
+      ),
   options(flags, args) {
     if (args.length > 0) throw new UsageError('doctor takes no arguments')
     if (flags.from === '') throw new UsageError('--from needs a directory, a file or a cluster')
-    const { strict, from } = flags
-    return from === undefined ? { strict } : { strict, from }
+    const { strict, from, timeout: limitMs } = flags
+    return from === undefined ? { strict, limitMs } : { strict, limitMs, from }
   },
   async run(ctx, options) {
-    const { strict, from } = options
-    const asked = from === undefined ? allFindings(ctx) : storedFindings(ctx, from)
+    const { strict, from, limitMs } = options
+    const asked = from === undefined ? allFindings(ctx, limitMs) : storedFindings(ctx, from)
     const findings = (await asked).map((finding: Row): Row => {
       const { remedy } = finding
       return remedy === undefined ? finding : { ...finding, remedy: withCommands(remedy, ctx) }
@@ -68,7 +75,7 @@ export const doctorCommand = defineCommand({
 })
 
 /** Of each question. All endpoints are asked at once, so a dead one takes no longer than this. */
-const limitMs = 1000
+const usualLimitMs = 1000
 
 async function storedFindings(ctx: CommandContext, from: string): Promise<readonly Row[]> {
   const word = await withContexts(ctx, sourceWord(from))
@@ -83,7 +90,10 @@ const marks = { ok: 'ok', warning: 'warning', failure: 'FAILURE' }
 const counted = (count: number, what: string): string =>
   count === 0 ? '' : `${count} ${what}${count === 1 ? '' : 's'}`
 
-export async function allFindings(ctx: CommandContext): Promise<readonly Finding[]> {
+export async function allFindings(
+  ctx: CommandContext,
+  limitMs = usualLimitMs,
+): Promise<readonly Finding[]> {
   const looker = { open: ctx.connect, clock: ctx.clock, limitMs }
   const endpoints = await ctx.endpoints()
   const reports = await Promise.all(endpoints.map((endpoint) => examined(ctx, endpoint, looker)))

@@ -20,6 +20,9 @@ interface Finding {
   readonly remedy?: string
 }
 
+/** Where nobody is silent. */
+const patientDoctor = ['doctor', '-w', 'json', '--timeout=5s']
+
 const isEtcdThere = isEtcdInstalled || process.env.INTEROP === 'required'
 
 describe('is told, found and cured', () => {
@@ -40,7 +43,7 @@ describe('is told, found and cured', () => {
       const after = await cured(remedy, scenery)
       const again = await runIn([...words, '--command-timeout=30s'], after)
       expect({ code: again.code, stderr: again.stderr }, remedy).toEqual({ code: 0, stderr: '' })
-      const left = findingsOf(await runIn(['doctor', '-w', 'json'], after))
+      const left = findingsOf(await runIn(patientDoctor, after))
       const sign = get ?? found.problem
       expect(left.filter(({ problem }) => problem === sign)).toEqual([])
     })
@@ -99,8 +102,9 @@ async function told(situation: Situation, scenery: Scenery): Promise<string> {
 
 const findingsOf = ({ stdout }: Run): readonly Finding[] => JSON.parse(`${stdout}`)
 
-async function foundByDoctor({ doctor, isWarning }: Situation, scenery: Scenery): Promise<Finding> {
-  const got = await runIn(['doctor', '-w', 'json'], scenery)
+async function foundByDoctor(situation: Situation, scenery: Scenery): Promise<Finding> {
+  const { doctor, isWarning, waits } = situation
+  const got = await runIn(waits ? ['doctor', '-w', 'json'] : patientDoctor, scenery)
   const found = findingsOf(got).find(({ problem }) => problem === doctor)
   expect(found, `${got.stdout}${got.stderr}`).toMatchObject({
     result: isWarning ? 'warning' : 'failure',

@@ -62,6 +62,7 @@ $ tsctl doctor -w jsonl | jq -r 'select(.problem) | .problem'
 ! needs jq
 * Exit code 1 for a failure, with --strict also for a warning.
 * An endpoint that fails while another one works is a warning.
+* A member that takes longer than a second counts as down. On a slow link, raise --timeout.
 
 # completion
 Prints a script with which a shell completes commands, flags and their values.

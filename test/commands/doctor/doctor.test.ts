@@ -66,3 +66,11 @@ test('--strict fails for a warning', async () => {
   expect(code).toBe(1)
   expect(stderr).toMatch(/^Error: \d+ warnings?\n$/)
 })
+
+test('--timeout lets a member take longer than a second', async () => {
+  await using server = await startServer()
+  server.faults.latency('Status', '1200ms')
+  const codeWith = async (...flags: string[]): Promise<number> =>
+    (await run(['doctor', `--endpoints=${server.endpoint}`, ...flags], { connection: 'real' })).code
+  expect(await Promise.all([codeWith(), codeWith('--timeout=1m')])).toEqual([1, 0])
+})
