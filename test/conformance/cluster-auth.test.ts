@@ -95,6 +95,8 @@ class Users implements AsyncDisposable {
     await client.call('UserGrantRole', { user: 'ann', role: 'some' })
     await client.call('AuthEnable', {})
     this.root = await client.logIn('root', 'r')
+    // A member that is behind does not know yet that authentication is on.
+    expect(await this.settledEverywhere('Range', { key }, this.root)).toEqual(all('ok'))
   }
 
   async statusAt(member: ClusterMember) {
