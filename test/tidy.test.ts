@@ -62,6 +62,9 @@ const importExceptions: Readonly<Record<string, readonly string[]>> = {
   'src/command-line/contexts/file.ts': ['platform'],
   'src/command-line/printing.ts': ['platform'],
 
+  // Quotes an argument of a command that the page shows.
+  'src/page/detail.tsx': ['command-line'],
+
   // The one command that serves the page.
   'src/commands/ui.ts': ['page'],
   'src/commands/ui/http.ts': ['page'],
@@ -117,6 +120,8 @@ const packages: Readonly<Record<string, readonly string[]>> = {
   diff: ['output'],
   ora: ['command-line'],
   preact: ['page'],
+  'string-width': ['output'],
+  '@noble/ciphers': ['kubernetes'],
   '@bufbuild/protobuf': ['api'],
 }
 

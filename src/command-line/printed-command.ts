@@ -12,6 +12,7 @@ import type { OtherCluster } from '../keyspace/source-word.js'
 import type { CommandContext } from './context.js'
 import type { GlobalFlag, Key } from './global-flags.js'
 import { fromVariable } from './settings.js'
+import { shellQuoted } from './shell-quote.js'
 
 /**
  * For the cluster that the flags of `ctx` name, or for another one that it works with (see
@@ -68,8 +69,6 @@ function flagWords({ name, key, isBoolean }: GlobalFlag, value: unknown): readon
   return [`--${name}`, files.includes(key) && text !== '' ? path.resolve(text) : text]
 }
 
-/** As it is where no shell would read anything into it. */
-export function shellWord(text: string): string {
-  if (/^[\w./:@%+,-][\w./:@%+,=-]*$/.test(text)) return text
-  return process.platform === 'win32' ? `"${text}"` : `'${text.replaceAll("'", "'\\''")}'`
-}
+/** Quotes an argument for the shell of this machine. */
+export const shellWord = (text: string): string =>
+  shellQuoted(text, process.platform === 'win32' ? 'windows' : 'posix')

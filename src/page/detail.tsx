@@ -2,9 +2,9 @@
 // moments side by side; and when something is changed, the editor and the plan.
 import type { JSX } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
+import { shellQuoted } from '../command-line/shell-quote.js'
 import type { Change, History, Value } from '../screen/protocol.js'
 import { timeOf } from '../screen/readings.js'
-import { shellQuoted } from '../screen/same-command.js'
 import { momentText } from '../screen/scale.js'
 import { agoText, clock, counted, parts, size, visible } from '../screen/shown.js'
 import { momentToPutBack } from './address.js'

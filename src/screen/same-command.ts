@@ -1,6 +1,7 @@
 // same-command.ts: the command line that shows what is on the screen. People copy it into a
 // terminal, a script or a message to a colleague, and learn the tool on the way. Pure, and free of
 // Node: the page in the browser uses it, too.
+import { shellQuoted } from '../command-line/shell-quote.js'
 
 /** What somebody looks at. */
 export interface Looking {
@@ -35,7 +36,7 @@ export function sameCommand(looking: Looking, { command, from }: Beginning): str
   const flag = (name: string, value: string | undefined): readonly string[] =>
     value === undefined ? [] : [name, value]
   const line = (...words: readonly (readonly string[])[]): string =>
-    [command, ...words.flat().map(shellQuoted)].join(' ')
+    [command, ...words.flat().map((word) => shellQuoted(word))].join(' ')
   const level = looking.in === '' ? [] : [looking.in.replace(/(.)\/$/, '$1')]
   const fromThen = flag('--from', atMoment(at))
   const isCompared = from === undefined && at !== undefined && !isThen
@@ -77,7 +78,3 @@ export const typed = (
   names.some((name) => name.startsWith('-'))
     ? [...command, ...flags, '--', ...names]
     : [...command, ...names, ...flags]
-
-/** For a POSIX shell. What is no text cannot be typed there, and is left as it looks. */
-export const shellQuoted = (word: string): string =>
-  /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`
