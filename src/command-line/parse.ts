@@ -2,7 +2,7 @@
 // holds the declaration; its own parser cannot follow these rules (`--prefix=false`, `-wjson`,
 // flags and positionals in any order, the texts of the errors), so this one reads the declaration.
 // etcd's server reads its words with Go's own package instead, where `-name` is `--name`.
-import type { Option } from 'commander'
+import { Command, type Option } from 'commander'
 import { goQuote } from './argument.js'
 import { boolean, ValueError } from './values.js'
 
@@ -143,8 +143,8 @@ export interface DeclaredFlag extends Flag {
 }
 
 /**
- * What operands and flags are declared to, in the words of commander. `Flags` is what options()
- * gets for the declarations so far.
+ * A commander Command, typed so that the flags are inferred from the calls that declare them.
+ * `Flags` is what options() gets for the declarations so far.
  */
 export interface Declaration<Flags = unknown> {
   readonly flags?: Flags
@@ -194,99 +194,28 @@ type Plain<Form extends string> = Form extends `${string}<${string}` ? string : 
 /** Declares what a command or the tool itself takes, and gives back what it was declared to. */
 export type Words = <To extends Declaration>(command: To) => To
 
-/**
- * Read from the declaration that a command makes to commander. Its own Command knows much more, for
- * which a `get` would pay with a tenth of its time: FlagList takes the same calls.
- */
+/** Declares a command on a commander Command and returns its options in the tokenizer's form. */
 export function declaredFlags(
   words: (command: Declaration) => Declaration,
 ): readonly DeclaredFlag[] {
-  const flags: DeclaredFlag[] = []
-  const list: unknown = new FlagList(flags)
-  // It has the methods that declarations call: a test compares the flags of every command with
-  // those that commander finds.
-  words(list as Declaration)
-  return flags
+  const command = new Command()
+  words(command)
+  return command.options.map(flagOf)
 }
 
 export const initialValues = (flags: readonly DeclaredFlag[]): Record<string, unknown> =>
   Object.fromEntries(flags.map(({ key, initial }) => [key, initial]))
 
-type Read = (text: string, before: unknown) => unknown
-
-class FlagList {
-  readonly #flags: DeclaredFlag[]
-
-  constructor(flags: DeclaredFlag[]) {
-    this.#flags = flags
+function flagOf(option: Option): DeclaredFlag {
+  const isBoolean = !option.required && !option.optional
+  const attribute = option.attributeName()
+  return {
+    name: option.name(),
+    short: option.short?.slice(1),
+    // commander takes `--no-password` for the negation of `--password`; pflag has no negation.
+    key: option.negate ? `no${attribute.charAt(0).toUpperCase()}${attribute.slice(1)}` : attribute,
+    isBoolean,
+    initial: option.defaultValue,
+    read: option.parseArg ?? (isBoolean ? boolean : (text) => text),
   }
-
-  option(form: string, _description?: string, read?: Read | unknown, initial?: unknown): this {
-    const option = new ListedOption(form)
-    return this.addOption(
-      isRead(read) ? option.default(initial).argParser(read) : option.default(read),
-    )
-  }
-
-  createOption(form: string): ListedOption {
-    return new ListedOption(form)
-  }
-
-  addOption(option: ListedOption): this {
-    this.#flags.push(option)
-    return this
-  }
-
-  argument(): this {
-    return this
-  }
-}
-
-const isRead = (value: unknown): value is Read => typeof value === 'function'
-
-/** `-i, --interactive` or `--sort-by <string>` */
-class ListedOption implements DeclaredFlag {
-  readonly name: string
-  readonly short: string | undefined
-  readonly key: string
-  readonly isBoolean: boolean
-  initial: unknown
-  #read: Read
-
-  constructor(form: string) {
-    const [first = '', ...rest] = form.split(' ')
-    const isShort = !first.startsWith('--')
-    this.short = isShort ? first.slice(1, 2) : undefined
-    this.name = (isShort ? (rest.shift() ?? '') : first).slice(2)
-    this.key = camelCase(this.name)
-    this.isBoolean = rest.length === 0
-    this.#read = this.isBoolean ? boolean : asItIs
-  }
-
-  read(text: string, before: unknown): unknown {
-    return this.#read(text, before)
-  }
-
-  default(value: unknown): this {
-    this.initial = value
-    return this
-  }
-
-  argParser(read: Read): this {
-    this.#read = read
-    return this
-  }
-
-  hideHelp(): this {
-    return this
-  }
-}
-
-const asItIs = (text: string): string => text
-
-function camelCase(name: string): string {
-  const [first = '', ...rest] = name.split('-')
-  let key = first
-  for (const word of rest) key += word.charAt(0).toUpperCase() + word.slice(1)
-  return key
 }

@@ -1,40 +1,37 @@
-// The list of flags that the parser reads says the same as commander does, for every command.
-import { Command, type Option } from 'commander'
+// The tokenizer reads its flags from the commander Command that each command declares.
+import { Command } from 'commander'
 import { expect, test } from 'vitest'
 import { declaredFlags, initialValues, type Words } from '../../src/command-line/parse.js'
 import { toolWords } from '../../src/command-line/program.js'
 import { etcdutlTable } from '../../src/commands/etcdutl-table.js'
 import { table } from '../../src/commands/table.js'
 
-const ofCommander = (option: Option) => {
-  const { long = '', short, negate, defaultValue: initial, required, optional } = option
-  const key = option.attributeName()
-  return {
-    name: long.slice(2),
-    short: short?.slice(1),
-    key: negate ? `no${key.charAt(0).toUpperCase()}${key.slice(1)}` : key,
-    isBoolean: !required && !optional,
-    initial,
-  }
+function expectDistinctKeys(words: Words): void {
+  const keys = declaredFlags(words).map(({ key }) => key)
+  expect(keys).toEqual([...new Set(keys)])
 }
 
-function expectSame(words: Words): void {
-  const flags = declaredFlags(words).map(({ name, short, key, isBoolean, initial }) => {
-    return { name, short, key, isBoolean, initial }
+test('a command is declared on a real Command', () => {
+  const flags = declaredFlags((command) => {
+    expect(command).toBeInstanceOf(Command)
+    return command.option('-s, --sort-by <string>', '', 'KEY').option('--no-password', '', false)
   })
-  expect(flags).toEqual(words(new Command()).options.map(ofCommander))
-}
+  expect(flags).toMatchObject([
+    { name: 'sort-by', short: 's', key: 'sortBy', isBoolean: false, initial: 'KEY' },
+    { name: 'no-password', short: undefined, key: 'noPassword', isBoolean: true, initial: false },
+  ])
+})
 
 test.each([...table, ...etcdutlTable])('$name', async ({ load }) => {
   const defined = await load()
-  expectSame(defined.words)
+  expectDistinctKeys(defined.words)
   if (defined.kind === 'command') return
-  for (const { command } of Object.values(defined.commands)) expectSame(command.words)
+  for (const { command } of Object.values(defined.commands)) expectDistinctKeys(command.words)
 })
 
 test('the tool itself', () => {
-  expectSame(toolWords('tsctl'))
-  expectSame(toolWords('etcdutl'))
+  expectDistinctKeys(toolWords('tsctl'))
+  expectDistinctKeys(toolWords('etcdutl'))
 })
 
 test('what is not given holds what commander says', () => {
