@@ -1,4 +1,4 @@
-// duration.ts: a span of time as Go prints it, and as programs write it.
+// duration.ts: formats durations as Go does, and parses them for flags, moments and the client.
 //
 // Below a second the largest unit that leaves a whole part (ns, µs, ms); from a second on hours,
 // minutes and seconds, where smaller units are kept although zero (1h0m0s). Fractions are exact
@@ -31,17 +31,56 @@ function decimal(value: bigint, unit: bigint): string {
   return fraction === '' ? `${value / unit}` : `${value / unit}.${fraction}`
 }
 
-const units: Readonly<Record<string, number>> = { ms: 1, s: 1000, m: 60_000, h: 3_600_000 }
+/** Milliseconds per unit. */
+type DurationUnits = Readonly<Record<string, number>>
+
+/** The units of Go's time.ParseDuration, for the flags of etcd and etcdctl. */
+export const goUnits: DurationUnits = {
+  ns: 1e-6,
+  us: 1e-3,
+  '\u00b5s': 1e-3,
+  '\u03bcs': 1e-3,
+  ms: 1,
+  s: 1000,
+  m: 60_000,
+  h: 3_600_000,
+}
+
+/** Everything that is tsctl's own also takes days and weeks. */
+export const tsctlUnits: DurationUnits = { ...goUnits, d: 86_400_000, w: 604_800_000 }
+
+export type ParsedDuration =
+  | { readonly kind: 'valid'; readonly ms: number }
+  | { readonly kind: 'invalid' | 'missingUnit' }
+  | { readonly kind: 'unknownUnit'; readonly unit: string }
+
+/** Parses Go's grammar: an optional sign, then `0` or numbers with units: `1h30m` or `1.5s`. */
+export function parseDuration(text: string, units: DurationUnits): ParsedDuration {
+  let rest = text.replace(/^[+-]/, '')
+  if (rest === '0') return { kind: 'valid', ms: 0 }
+  let ms = 0
+  do {
+    const [part = '', number = '', unit = ''] = /^([0-9]*\.?[0-9]*)([^0-9.]*)/.exec(rest) ?? []
+    if (!/[0-9]/.test(number)) return { kind: 'invalid' }
+    if (unit === '') return { kind: 'missingUnit' }
+    const scale = Object.hasOwn(units, unit) ? units[unit] : undefined
+    if (scale === undefined) return { kind: 'unknownUnit', unit }
+    ms += Number(number) * scale
+    rest = rest.slice(part.length)
+  } while (rest !== '')
+  return { kind: 'valid', ms: text.startsWith('-') ? -ms : ms }
+}
+
+/** Milliseconds of a duration that has a unit and no sign; undefined for any other text. */
+export function unsignedDurationMs(text: string): number | undefined {
+  if (text === '0' || /^[+-]/.test(text)) return undefined
+  const parsed = parseDuration(text, tsctlUnits)
+  return parsed.kind === 'valid' ? parsed.ms : undefined
+}
 
 /** Milliseconds, or text as in '30s' or '1h30m'. @throws TypeError */
 export function millisecondsOf(duration: number | string): number {
-  if (typeof duration === 'number') return duration
-  if (!/^(\d+(\.\d+)?(ms|s|m|h))+$/.test(duration)) {
-    throw new TypeError(`'${duration}' is not a duration; write milliseconds, or '30s', '1h30m'`)
-  }
-  let sum = 0
-  for (const [, count, unit = ''] of duration.matchAll(/([\d.]+)(ms|s|m|h)/g)) {
-    sum += Number(count) * (units[unit] ?? 0)
-  }
-  return sum
+  const ms = typeof duration === 'number' ? duration : unsignedDurationMs(String(duration))
+  if (ms !== undefined) return ms
+  throw new TypeError(`'${duration}' is not a duration; write milliseconds, or '30s', '1h30m'`)
 }

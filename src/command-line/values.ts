@@ -1,6 +1,7 @@
 // values.ts: the values that flags hold, read as Go reads them, because scripts were written
 // against etcdctl: `--rev 0x10`, `--dial-timeout 1m30s`, `--endpoints '"a,b",c'`. Each reader is
 // given to commander as the parser of an option, and each throws a ValueError with Go's own words.
+import { goUnits, type ParsedDuration, parseDuration, tsctlUnits } from '../api/duration.js'
 import { goQuote } from './argument.js'
 
 /** Why a text is not a value of its kind. The parser puts flag and text in front. */
@@ -88,40 +89,33 @@ function magnitude(call: string, text: string, digits: string): bigint {
 const problem = (call: string, text: string, cause: string): ValueError =>
   new ValueError(`strconv.${call}: parsing ${goQuote(text)}: ${cause}`)
 
-/** Milliseconds in each unit of Go's durations. Both micro signs are in use. */
-const unitMs: Readonly<Record<string, number>> = {
-  ...{ ns: 1e-6, us: 1e-3, '\u00b5s': 1e-3, '\u03bcs': 1e-3 },
-  ...{ ms: 1, s: 1000, m: 60_000, h: 3_600_000 },
-}
-
 /** Go's durations end at 2^63 nanoseconds, some 292 years. */
 const durationMaxMs = 2 ** 63 / 1e6
 
-/** A duration in milliseconds: `300ms`, `1.5s`, `2m3s`, `0`. */
-export function durationMs(text: string): number {
-  const invalid = (): ValueError => new ValueError(`time: invalid duration ${goQuote(text)}`)
-  const [, sign = '', body = ''] = /^([+-]?)(.*)$/s.exec(text) ?? []
-  if (body === '0') return 0
-  let total = 0
-  let rest = body
-  do {
-    const [part, number = '', unit = ''] = /^([0-9]*\.?[0-9]*)([^0-9.]*)/.exec(rest) ?? []
-    if (part === undefined || !/[0-9]/.test(number)) throw invalid()
-    if (unit === '') throw new ValueError(`time: missing unit in duration ${goQuote(text)}`)
-    const scale = Object.hasOwn(unitMs, unit) ? unitMs[unit] : undefined
-    if (scale === undefined) {
-      throw new ValueError(`time: unknown unit ${goQuote(unit)} in duration ${goQuote(text)}`)
-    }
-    total += Number(number) * scale
-    rest = rest.slice(part.length)
-  } while (rest !== '')
-  if (total >= durationMaxMs) throw invalid()
-  return sign === '-' ? -total : total
+/** For the flags of etcd and etcdctl, with Go's units only: `300ms`, `1.5s`, `2m3s`, `0`. */
+export const durationMs = (text: string): number =>
+  checkedDurationMs(text, parseDuration(text, goUnits), durationMaxMs)
+
+/** For tsctl's own timeouts and TTLs: also `1d` and `2w`, and a bare number counts seconds. */
+export function shortDurationMs(text: string): number {
+  const withUnit = /^\d+(\.\d+)?$/.test(text) ? `${text}s` : text
+  return checkedDurationMs(withUnit, parseDuration(withUnit, tsctlUnits), durationMaxMs)
 }
 
-/** Of flags that neither etcdctl nor etcd has: `10` are seconds there. */
-export const shortDurationMs = (text: string): number =>
-  durationMs(/^\d+(\.\d+)?$/.test(text) ? `${text}s` : text)
+/** For the flags of backups. The unit is required: `--keep-for 14` must not mean 14 seconds. */
+export const longDurationMs = (text: string): number =>
+  checkedDurationMs(text, parseDuration(text, tsctlUnits), Number.POSITIVE_INFINITY)
+
+/** Returns the milliseconds, or throws the error of Go's time.ParseDuration. */
+function checkedDurationMs(text: string, parsed: ParsedDuration, limitMs: number): number {
+  if (parsed.kind === 'valid' && Math.abs(parsed.ms) < limitMs) return parsed.ms
+  const duration = `duration ${goQuote(text)}`
+  if (parsed.kind === 'missingUnit') throw new ValueError(`time: missing unit in ${duration}`)
+  if (parsed.kind === 'unknownUnit') {
+    throw new ValueError(`time: unknown unit ${goQuote(parsed.unit)} in ${duration}`)
+  }
+  throw new ValueError(`time: invalid ${duration}`)
+}
 
 /** A list: one record of comma separated values, `"` around an element that holds a comma. */
 export function list(text: string): readonly string[] {

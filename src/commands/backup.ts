@@ -13,9 +13,10 @@ import {
   UsageError,
 } from '../command-line/context.js'
 import { startProgressLine } from '../command-line/progress-line.js'
+import { longDurationMs } from '../command-line/values.js'
 import { pause } from '../connection/retry.js'
 import { humanSize } from '../output/numbers.js'
-import { folderIn, longDurationMs, storeOf } from './backup/folder.js'
+import { folderIn, storeOf } from './backup/folder.js'
 import { followCommand } from './backup/follow.js'
 import { statusCommand } from './backup/status.js'
 

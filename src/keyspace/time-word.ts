@@ -6,24 +6,20 @@
 //
 // Without a zone it is the time of this machine. An hour that the end of summer time repeats has
 // each of its times twice: nobody should guess which one is meant.
+import { unsignedDurationMs } from '../api/duration.js'
 import { SourceError } from './source.js'
 
-const unitMs: Readonly<Record<string, number>> = {
-  ...{ s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000, w: 604_800_000 },
-}
-
-const ago = /^(?:\d+[wdhms])+$/
 const clock = /^(\d{1,2}):(\d\d)(?::(\d\d))?$/
 const date =
   /^(\d{4})-(\d\d)-(\d\d)(?:[T ](\d\d):(\d\d)(?::(\d\d(?:\.\d+)?))?\s?(Z|[+-]\d\d:?\d\d)?)?$/
 
 export const isTimeWord = (text: string): boolean =>
-  ago.test(text) || clock.test(text) || date.test(text)
+  unsignedDurationMs(text) !== undefined || clock.test(text) || date.test(text)
 
 /** Milliseconds since 1970. Throws SourceError for a time that there is not, or twice. */
 export function timeOf(text: string, now: number): number {
-  const span = spanMs(text)
-  if (span !== undefined) return now - span
+  const span = unsignedDurationMs(text)
+  if (span !== undefined) return now - Math.round(span)
   const [, hour, minute, second = '0'] = clock.exec(text) ?? []
   if (hour !== undefined) {
     const today = new Date(now)
@@ -38,13 +34,6 @@ export function timeOf(text: string, now: number): number {
   const numbers = fields.slice(0, 6).map((field) => Number(field ?? 0))
   if (zone === undefined) return local(text, numbers)
   return utc(text, numbers) - zoneMs(zone)
-}
-
-/** `14d`, `1h30m` in milliseconds; undefined for what is no such text. */
-export function spanMs(text: string): number | undefined {
-  if (!ago.test(text)) return undefined
-  const parts = [...text.matchAll(/(\d+)(\w)/g)]
-  return parts.reduce((sum, [, count, unit = '']) => sum + Number(count) * (unitMs[unit] ?? 0), 0)
 }
 
 function zoneMs(zone: string): number {

@@ -1,11 +1,9 @@
-// folder.ts: the one argument of the commands on a backup, and spans of time as people say them.
+// folder.ts: the one argument of the commands on a backup.
 
 import { storeAt } from '../../backup/place.js'
 import type { Store } from '../../backup/store.js'
 import { type CommandContext, CommandError, UsageError } from '../../command-line/context.js'
-import { durationMs } from '../../command-line/values.js'
 import { isBackup } from '../../keyspace/backup.js'
-import { spanMs } from '../../keyspace/time-word.js'
 
 export function folderIn(args: readonly string[], what: string): string {
   const [folder, ...rest] = args
@@ -17,6 +15,3 @@ export async function storeOf(ctx: CommandContext, folder: string): Promise<Stor
   if (await isBackup(folder, ctx.files)) return storeAt(folder, ctx)
   throw new CommandError(`${folder} is not a folder of \`backup follow\``, { exitCode: 1 })
 }
-
-/** Go's durations, and days and weeks beside them: `14d`. */
-export const longDurationMs = (text: string): number => spanMs(text) ?? durationMs(text)

@@ -4,7 +4,8 @@ import { type FollowParts, follow } from '../../backup/follower.js'
 import { lockedStore } from '../../backup/lock.js'
 import { storeAt } from '../../backup/place.js'
 import { defineCommand, UsageError } from '../../command-line/context.js'
-import { folderIn, longDurationMs } from './folder.js'
+import { longDurationMs } from '../../command-line/values.js'
+import { folderIn } from './folder.js'
 import { addressOf, knownStatus, serveMetrics } from './metrics.js'
 
 interface FollowFlags {

@@ -2,10 +2,11 @@
 // the backup has fallen behind.
 import { type BackupStatus, backupStatus } from '../../backup/status.js'
 import { CommandError, defineCommand } from '../../command-line/context.js'
+import { longDurationMs } from '../../command-line/values.js'
 import { localText } from '../../keyspace/time-word.js'
 import type { Column } from '../../output/column.js'
 import { humanSize } from '../../output/numbers.js'
-import { folderIn, longDurationMs, storeOf } from './folder.js'
+import { folderIn, storeOf } from './folder.js'
 
 interface Row extends BackupStatus {
   lagSeconds: number | undefined
