@@ -2,8 +2,8 @@
 //
 // The work never waits for the line. A frame is left out while the terminal has not taken the one
 // before (Ctrl-S, a stalled ssh), and there are none on a terminal without a width, as `ssh -tt`
-// gives it to cron. ora makes the frames and does not write them: it divides by the width, and it
-// catches signals to give the cursor back.
+// gives it to cron. ora draws and erases the line. Its start() is not used, because that replaces
+// process.stdout.write and runs a timer that ignores the injected clock.
 import { humanSize } from '../output/numbers.js'
 import type { CommandContext } from './context.js'
 
@@ -18,12 +18,42 @@ const columnsMin = 20
 const [wrapOff, wrapOn] = ['\x1b[?7l', '\x1b[?7h']
 const [lineStart, clearToEnd] = ['\r', '\x1b[K']
 
+/** The part of a tty.WriteStream that ora draws on. It collects a frame for a single write. */
+class FrameBuffer {
+  readonly isTTY = true
+  /** With wrapping off, a frame takes one line however long it is. */
+  readonly columns = Number.POSITIVE_INFINITY
+  #text = ''
+
+  write(text: string): boolean {
+    this.#text += text
+    return true
+  }
+
+  cursorTo(): boolean {
+    return this.write(lineStart)
+  }
+
+  clearLine(): boolean {
+    return this.write(clearToEnd)
+  }
+
+  flush(): string {
+    const text = this.#text
+    this.#text = ''
+    return text
+  }
+}
+
 /** Shows the text of the moment. Where standard error is no terminal nothing is written. */
 export async function startProgressLine({ stderr, clock }: Watched, text: () => string) {
   if (!stderr.isTTY) return { stop() {} }
   const { default: ora } = await import('ora')
+  const buffer = new FrameBuffer()
+  // ora's type asks for a whole stream, of which it uses only what FrameBuffer has.
+  const stream = buffer as Partial<NodeJS.WriteStream> as NodeJS.WriteStream
   // ora would look at the process itself for whether somebody is there; that was decided above.
-  const spinner = ora({ isEnabled: true, discardStdin: false, hideCursor: false })
+  const spinner = ora({ stream, isEnabled: true, discardStdin: false, hideCursor: false })
   let isTaken = true
   let isShown = false
   const draw = (): void => {
@@ -31,8 +61,8 @@ export async function startProgressLine({ stderr, clock }: Watched, text: () => 
     isTaken = false
     isShown = true
     spinner.text = text().replace(/\p{C}/gu, '?')
-    const line = `${lineStart}${wrapOff}${spinner.frame()}${wrapOn}${clearToEnd}`
-    stderr.write(line, () => {
+    spinner.render()
+    stderr.write(`${wrapOff}${buffer.flush()}${wrapOn}`, () => {
       isTaken = true
     })
   }
@@ -41,7 +71,8 @@ export async function startProgressLine({ stderr, clock }: Watched, text: () => 
   return {
     stop() {
       frames.cancel()
-      if (isShown) stderr.write(`${lineStart}${clearToEnd}`)
+      spinner.stop()
+      if (isShown) stderr.write(buffer.flush())
     },
   }
 }
