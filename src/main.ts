@@ -73,7 +73,7 @@ export async function main(argv: readonly string[], io: Io): Promise<number> {
     await flush().catch(() => undefined)
     const isForPerson = io.stderr.isTTY === true && tool.name === 'tsctl'
     const text = await errorText(error, argv, tool, { ...writing, isForPerson })
-    warn(isForPerson ? shownError(text, io, writing) : text)
+    warn(isForPerson ? await shownError(text, io, writing) : text)
     return exitCode(error)
   }
 }

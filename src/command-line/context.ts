@@ -102,8 +102,8 @@ export interface CommandContext extends Machine {
    * that of etcdctl, however wide.
    */
   readonly width: number | undefined
-  /** Colours standard output where a person wants that. */
-  readonly paint: Paint
+  /** Returns the function that colours standard output; it changes nothing if colour is off. */
+  loadPaint(): Promise<Paint>
   /** Whoever reads standard output reads standard error in the same place. */
   readonly isOneOutput: boolean
   /** Set by whoever has the terminal to itself: gives it back while a password is asked for. */

@@ -128,7 +128,7 @@ async function printPlan(ctx: CommandContext, plan: Plan, { diff }: PlanFlags): 
     }
   }
   const columns = changeColumns({ names, hasValues: diff === true })
-  await ctx.printRows(columns, rows(), writeChange(valueDiff, ctx.paint))
+  await ctx.printRows(columns, rows(), writeChange(valueDiff, await ctx.loadPaint()))
 }
 
 /** Everything that can be refused is refused here, before the first write. */

@@ -8,7 +8,7 @@ import { withBuckets } from '../bucket/place.js'
 import { newBriefChannel } from '../connection/brief-channel.js'
 import type { Connection, ConnectOptions, ConnectParts, connect } from '../connection/connect.js'
 import type { OtherCluster } from '../keyspace/source-word.js'
-import { newPaint } from '../output/ink.js'
+import { loadPaint } from '../output/ink.js'
 import {
   type Format,
   type FormatSettings,
@@ -140,7 +140,7 @@ export function newRun(
     return contextOptions(origins(), { ...asking, env })
   })
   const formatSettings = once(() => settingsOfFormats(parsed, globals(), io))
-  const paint = once(() => newPaint(isOurs(io) && isColored(globals(), io)))
+  const paint = once(() => loadPaint(isOurs(io) && isColored(globals(), io)))
   let chosen: Promise<Format> | undefined
   const format = (): Promise<Format> => {
     chosen ??= formatSettings().then(async (given) => {
@@ -264,7 +264,7 @@ export function newRun(
     get width() {
       return widthOf(io)
     },
-    paint: (ink, text) => paint()(ink, text),
+    loadPaint: paint,
     get isOneOutput() {
       return io.isOneOutput ?? false
     },
@@ -337,7 +337,7 @@ async function settingsOfFormats(
   const columns = given.has('columns') || hasColumns(writeOut) ? globals.columns : []
   const isTerminal = io.stdout.isTTY === true
   const color = isColored(globals, io)
-  const paint = newPaint(color && isOurs(io))
+  const paint = await loadPaint(color && isOurs(io))
   const settings = { hex, tableStyle, columns, isTerminal, color, width: widthOf(io), paint }
   if (values.decode !== true) return settings
   const { decodeOptions, decodingFor } = await import('./decoding.js')
@@ -356,9 +356,10 @@ function widthOf(io: Io): number | undefined {
 const isOurs = ({ program = 'tsctl' }: Io): boolean => program === 'tsctl'
 
 /** An error as a person at a terminal sees it. */
-export function shownError(text: string, { env }: Io, { color }: Writing): string {
+export async function shownError(text: string, { env }: Io, { color }: Writing): Promise<string> {
   const hasColors = color !== 'never' && !env.NO_COLOR && (env.TERM ?? 'dumb') !== 'dumb'
-  return text.replace(/^Error:/gm, (word) => newPaint(hasColors)('bad', word))
+  const paint = await loadPaint(hasColors)
+  return text.replace(/^Error:/gm, (word) => paint('bad', word))
 }
 
 /** The flag decides; else the customary variables; else whether a person is looking. */

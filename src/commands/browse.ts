@@ -35,7 +35,8 @@ export const browseCommand = defineCommand({
     const desks = await openDesks(quiet, { from, path, canWrite: from === undefined })
     try {
       const { runScreen } = await import('../browse/screen.js')
-      const { stderr, stdin, clock, signal, paint } = ctx
+      const { stderr, stdin, clock, signal } = ctx
+      const paint = await ctx.loadPaint()
       await runScreen({
         ...{ desks, clock, signal, paint, keyboard: stdin },
         write: (text) => stderr.write(text),

@@ -82,7 +82,7 @@ export const diffCommand = defineCommand({
           }
         }
         const columns = changeColumns({ names, hasValues: !keysOnly, decode })
-        await ctx.printRows(columns, rows(), writeChange(valueDiff, ctx.paint))
+        await ctx.printRows(columns, rows(), writeChange(valueDiff, await ctx.loadPaint()))
       }),
     )
     if (count > 0 && failsOnDifference) throw new CommandError('', { exitCode: 7 })

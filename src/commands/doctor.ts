@@ -56,12 +56,13 @@ export const doctorCommand = defineCommand({
       const { remedy } = finding
       return remedy === undefined ? finding : { ...finding, remedy: withCommands(remedy, ctx) }
     })
+    const paint = await ctx.loadPaint()
     await ctx.printRows(columns, [findings], (out, row) => {
       const { step, endpoint = '', result, seen, remedy } = row
       const isNamed = seen.includes(endpoint.replace(/^https?:\/\//, ''))
       const where = isNamed ? '' : `${endpoint}: `
       out.text(
-        `${ctx.paint(inks[result], marks[result].padEnd(8))} ${step.padEnd(14)} ${where}${seen}\n`,
+        `${paint(inks[result], marks[result].padEnd(8))} ${step.padEnd(14)} ${where}${seen}\n`,
       )
       if (remedy !== undefined) out.text(`${' '.repeat(24)}${remedy}\n`)
     })

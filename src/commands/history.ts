@@ -23,7 +23,7 @@ import { paintedLine } from '../output/ink.js'
 import { humanSize } from '../output/numbers.js'
 import { type EventRow, eventColumns } from '../output/pair-columns.js'
 import { shownStart, shownText } from '../output/shown-text.js'
-import { cutTo, textWidth } from '../output/text-width.js'
+import { loadTerminal, type Terminal } from '../output/terminal.js'
 import type { Decode } from '../output/value.js'
 import type { ValueDiff } from '../output/value-diff.js'
 import { authorColumn, authors } from './history/authors.js'
@@ -56,7 +56,8 @@ export const historyCommand = defineCommand({
     const { name, separator, range, withDiff } = options
     const isPrefix = range.range_end.length > 0
     const decoding = await decodingFor(ctx.files, options)
-    const { width } = ctx
+    const terminal = await loadTerminal(ctx.width)
+    const paint = await ctx.loadPaint()
     const decode = decoding?.decode
     const diff = withDiff ? await loadedValueDiff({ decode }) : undefined
     const authorOf = options.withAuthors ? await authors(ctx, options) : undefined
@@ -87,9 +88,12 @@ export const historyCommand = defineCommand({
           const isShown = isPut && diff === undefined
           const author = authorOf?.(row)
           const by = author === undefined ? '' : `  by ${author}`
-          const keyWidth = (): number => (isPrefix ? textWidth(shownText(key)) + gap : 0)
-          const room = width && width - figures.length - keyWidth() - gap - textWidth(by)
-          const text = isShown && decoding === undefined ? `  ${shownValue(value, room)}` : ''
+          const room = ({ width, textWidth }: Terminal): number => {
+            const keyWidth = isPrefix ? textWidth(shownText(key)) + gap : 0
+            return width - figures.length - keyWidth - gap - textWidth(by)
+          }
+          const fit = terminal && { room: room(terminal), cutTo: terminal.cutTo }
+          const text = isShown && decoding === undefined ? `  ${shownValue(value, fit)}` : ''
           const shown = `${text}${by}`
           // A text is written faster as a whole.
           if (isPrefix) out.text(`${figures}  `).data(key).text(`${shown}\n`)
@@ -97,7 +101,7 @@ export const historyCommand = defineCommand({
           if (isShown && decoding !== undefined) out.text(indented(decoding.text(value, key)))
           const versions = { key, before: previous?.value, after: isPut ? value : undefined }
           for (const line of diff?.(versions) ?? []) {
-            out.text(`    ${paintedLine(ctx.paint, line)}\n`)
+            out.text(`    ${paintedLine(paint, line)}\n`)
           }
         },
       )
@@ -121,11 +125,14 @@ const shownBytesMax = 60
 /** However long the key is. */
 const roomMin = 8
 
-function shownValue(value: Uint8Array, room: number | undefined): string {
-  if (room === undefined) return shownStart(value, shownBytesMax)
-  const width = Math.max(roomMin, room)
+function shownValue(
+  value: Uint8Array,
+  fit: { room: number; cutTo: Terminal['cutTo'] } | undefined,
+): string {
+  if (fit === undefined) return shownStart(value, shownBytesMax)
+  const width = Math.max(roomMin, fit.room)
   // No character takes more than 4 bytes.
-  return cutTo(shownStart(value, 4 * width), width)
+  return fit.cutTo(shownStart(value, 4 * width), width)
 }
 
 /** A backup that was away knows of a change only that it was there when it came back. */

@@ -44,7 +44,7 @@ export const lsCommand = defineCommand({
         }
       }
       const columns = withCounts ? [nameColumn, countColumn] : [nameColumn]
-      const [open = '', close = ''] = ctx.paint('door', '\n').split('\n')
+      const [open = '', close = ''] = (await ctx.loadPaint())('door', ' ').split(' ')
       await ctx.printRows(columns, rows(), (out, { path, start, depth, keyCount, hasMore }) => {
         if (keyCount !== undefined) out.text(`${String(keyCount).padStart(8)} `)
         out.text('  '.repeat(depth - 1))

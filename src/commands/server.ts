@@ -14,8 +14,6 @@ import {
   type Environment,
   UsageError,
 } from '../command-line/context.js'
-import { withoutControls } from '../output/shown-text.js'
-import { cutTo } from '../output/text-width.js'
 import { systemClock } from '../platform/clock.js'
 import type { Log } from '../platform/log.js'
 import { systemReason } from '../platform/system-error.js'
@@ -120,9 +118,10 @@ function refusal(ctx: CommandContext, error: Error): Error {
 
 async function serve(ctx: CommandContext, options: ServerOptions): Promise<void> {
   const { log } = options
-  const tell = isForPerson(ctx, options)
-    ? (line: string) => ctx.warn(shortLine(line, ctx.stderr.columns))
-    : (line: string) => ctx.warn(line)
+  const terminalLog = isForPerson(ctx, options)
+    ? await import('./server/terminal-log.js')
+    : undefined
+  const tell = (line: string) => ctx.warn(terminalLog?.shortLine(line, ctx.stderr.columns) ?? line)
   const outputs = openLogOutputs({
     ...log,
     streams: [...(log.isToStderr ? [tell] : []), ...(log.isToStdout ? [stdoutLines(ctx)] : [])],
@@ -256,22 +255,6 @@ async function tellSupervisor(env: Environment, log: Log): Promise<void> {
   const failure = failureText(await startChild(['systemd-notify', '--ready'], env).ending)
   if (failure === undefined) log.info('successfully notified init daemon')
   else log.warn('failed to notify systemd for readiness', { error: failure })
-}
-
-/**
- * A line of the log for a person at a terminal: `12:04:09 WARN  slow fdatasync took=1.2s`. What is
- * only for information has one line of the terminal at most.
- */
-export function shortLine(line: string, columns = Infinity): string {
-  const { level, ts, caller: _, msg, ...fields } = JSON.parse(line) as Record<string, unknown>
-  const time = new Date(String(ts)).toTimeString().slice(0, 8)
-  const rest = Object.entries(fields).map(([name, value]) => {
-    return `${name}=${typeof value === 'string' ? value : JSON.stringify(value)}`
-  })
-  const isCalm = level === 'info' || level === 'debug'
-  const mark = isCalm ? '' : `${String(level).toUpperCase().padEnd(5)} `
-  const text = withoutControls([`${time} ${mark}${msg}`, ...rest].join(' ')).replaceAll('\n', ' ')
-  return `${isCalm ? cutTo(text, columns) : text}\n`
 }
 
 export function readyText(endpoints: readonly string[], dataDir: string | undefined): string {

@@ -10,7 +10,7 @@ import { pause } from '../connection/retry.js'
 import { type Column, cellText, titleOf } from '../output/column.js'
 import type { Paint } from '../output/ink.js'
 import { newTableShow } from '../output/shown-text.js'
-import { folded, textWidth } from '../output/text-width.js'
+import { loadTerminal, type Terminal } from '../output/terminal.js'
 import { rowsOf, type StatusRow, statusColumns } from './status/rows.js'
 
 export const statusCommand = defineCommand({
@@ -61,8 +61,10 @@ const endsWithVerdict = ({ globals: { writeOut } }: CommandContext): boolean =>
 
 async function show(ctx: CommandContext, reports: readonly MemberView[]): Promise<void> {
   const rows = rowsOf(reports)
+  const paint = await ctx.loadPaint()
   if (ctx.globals.writeOut === 'simple') {
-    const { text, omitted } = statusText(rows, ctx)
+    const terminal = await loadTerminal(ctx.width)
+    const { text, omitted } = statusText(rows, { terminal, paint })
     await ctx.write(text)
     if (omitted.length > 0) ctx.warn(`no room for ${omitted.join(', ')}: -w table has all\n`)
   } else await ctx.printRows(statusColumns, [rows], () => undefined)
@@ -71,7 +73,7 @@ async function show(ctx: CommandContext, reports: readonly MemberView[]): Promis
   const gap = ctx.globals.writeOut === 'markdown' ? '\n' : ''
   const { text, isWell } = verdictOf(reports)
   const isColored = ctx.globals.writeOut !== 'markdown'
-  await ctx.write(`${gap}${isColored ? ctx.paint(isWell ? 'good' : 'bad', text) : text}\n`)
+  await ctx.write(`${gap}${isColored ? paint(isWell ? 'good' : 'bad', text) : text}\n`)
 }
 
 /** The first to go comes first. */
@@ -88,21 +90,21 @@ interface StatusText {
 }
 
 interface Look {
-  /** Of the terminal; undefined: the lines are as long as they get. */
-  readonly width: number | undefined
+  /** Without a terminal the lines are as long as they get. */
+  readonly terminal: Terminal | undefined
   readonly paint: Paint
 }
 
 /** Columns without a value are left out. */
-function statusText(rows: readonly StatusRow[], { width = Infinity, paint }: Look): StatusText {
+function statusText(rows: readonly StatusRow[], { terminal, paint }: Look): StatusText {
   const used = textColumns.filter(
     ({ isOptional, value }) => !isOptional || rows.some((row) => value(row) !== undefined),
   )
-  const isWhole = isFitting(linesOf(used, rows), width)
+  const isWhole = isFitting(linesOf(used, rows), terminal)
   let columns = isWhole ? used : used.filter(({ name }) => name !== 'problem')
   const omitted: string[] = []
   for (const name of spared) {
-    if (isFitting(linesOf(columns, rows), width)) break
+    if (isFitting(linesOf(columns, rows), terminal)) break
     omitted.push(...columns.filter((column) => column.name === name).map(titleOf))
     columns = columns.filter((column) => column.name !== name)
   }
@@ -112,7 +114,7 @@ function statusText(rows: readonly StatusRow[], { width = Infinity, paint }: Loo
     )
     return lineOf(inked)
   })
-  const problems = isWhole ? [] : rows.flatMap((row) => problemLines(row, width))
+  const problems = isWhole || !terminal ? [] : rows.flatMap((row) => problemLines(row, terminal))
   return { text: [...lines, ...problems].map((line) => `${line}\n`).join(''), omitted }
 }
 
@@ -123,8 +125,11 @@ const paintedHealth = (cell: string, paint: Paint): string => {
 
 const lineOf = (cells: readonly string[]): string => cells.join('  ').trimEnd()
 
-const isFitting = (lines: readonly (readonly string[])[], width: number): boolean =>
-  lines.every((cells) => textWidth(lineOf(cells)) <= width)
+const isFitting = (
+  lines: readonly (readonly string[])[],
+  terminal: Terminal | undefined,
+): boolean =>
+  !terminal || lines.every((cells) => terminal.textWidth(lineOf(cells)) <= terminal.width)
 
 /** The titles, and the rows; each cell as wide as its column. */
 function linesOf(columns: readonly Column<StatusRow>[], rows: readonly StatusRow[]): string[][] {
@@ -141,7 +146,7 @@ function linesOf(columns: readonly Column<StatusRow>[], rows: readonly StatusRow
   )
 }
 
-function problemLines({ member, problem }: StatusRow, width: number): string[] {
+function problemLines({ member, problem }: StatusRow, { folded, width }: Terminal): string[] {
   if (problem === undefined) return []
   const name = member.name || BigInt(member.ID).toString(16)
   return folded(shownCells.text(`${name}: ${problem}`), width)

@@ -1,30 +1,33 @@
-// box.ts: tables in boxes, for people.
+// box.ts: draws tables in boxes.
 //
 // ASCII is the look of etcdctl 3.4 to 3.6, and the default; Unicode is that of 3.7. Both have the
 // columns of 3.7, and cells are not wrapped, whatever the terminal's width.
 //
-// cli-table3 measures and draws rows with line feeds or characters of other widths, in batches. Its
-// time grows with the square of the rows, and a cell costs more than all the rest of a command, so
-// rows of plain text are only padded here.
-import type { ChalkInstance } from 'chalk'
+// cli-table3 draws tables of up to libraryRowsMax rows. It needs all rows at once, and its time
+// grows with their square, so newBoxDrawer() streams the same bytes for larger and endless tables.
 import CliTable3 from 'cli-table3'
+import { type Ink, noPaint, type Paint } from './ink.js'
 import type { TableStyle } from './result.js'
-import { folded, textWidth } from './text-width.js'
 
-interface Box {
+type Row = readonly string[]
+
+export interface Box {
   titles: readonly string[]
-  rows: readonly (readonly string[])[]
+  rows: readonly Row[]
   /** Of each column: whether it is aligned left; the others stand right, as in etcdctl. */
   isLeft: readonly boolean[]
 }
 
 export interface Look {
   tableStyle: TableStyle
-  chalk: ChalkInstance | undefined
+  paint: Paint
 }
 
-/** Rows given to cli-table3 at once: its time grows with the square of this. */
-const batchRows = 200
+/** cli-table3 takes 0.4 s for 1,000 rows. */
+const libraryRowsMax = 50
+
+/** Rows per chunk of a large table, which would take much memory as one string. */
+const chunkRows = 200
 
 /** One space on each side of a cell. */
 const padding = 2
@@ -38,155 +41,147 @@ const frames = {
   unicode: { line: '─', bar: '│', top: '┌┬┐', middle: '├┼┤', bottom: '└┴┘' },
 }
 
-/** The box in parts of many lines: as one text it would take much memory. */
-export function* boxTexts({ titles, rows, isLeft }: Box, look: Look): Generator<string> {
-  const widths = titles.map((title, index) =>
-    rows.reduce((width, row) => Math.max(width, cellWidth(row[index] ?? '')), title.length),
-  )
-  const frame = frames[look.tableStyle]
-  const border = ([left = '', between, right = '']: string): string =>
-    left + widths.map((width) => frame.line.repeat(width + padding)).join(between) + right
-  const names = titles.map((title, at) => {
-    const room = (widths[at] ?? 0) - title.length
-    const before = ' '.repeat(Math.floor(room / 2))
-    return ` ${before}${bold(title, look)}${' '.repeat(Math.ceil(room / 2))} `
+/** Draws a table whose rows are all known, in chunks of whole lines. */
+export function boxTexts(box: Box, look: Look): Iterable<string> {
+  // cli-table3 cannot draw a table without columns.
+  const isSmall = box.rows.length <= libraryRowsMax && box.titles.length > 0
+  return isSmall ? [libraryBox(box, look)] : streamedBox(box, look)
+}
+
+export function libraryBox({ titles, rows, isLeft }: Box, look: Look): string {
+  const table = new CliTable3({
+    head: titles.map((title) => look.paint('door', title)),
+    colAligns: titles.map(() => 'center'),
+    chars: libraryChars(look.tableStyle),
+    style: { head: [], border: [], compact: true },
   })
-  yield `${border(frame.top)}\n${frame.bar}${names.join(frame.bar)}${frame.bar}\n`
-  // Without rows the Unicode form goes from the header to the bottom; ASCII draws both lines.
-  if (rows.length > 0 || look.tableStyle === 'ascii') yield `${border(frame.middle)}\n`
-  for (let from = 0; from < rows.length; from += batchRows) {
-    const lines = rowLines(rows.slice(from, from + batchRows), { titles, widths, isLeft, look })
-    yield `${lines.join('\n')}\n`
+  for (const row of rows) {
+    table.push(
+      row.map((cell, at) => ({
+        content: painted(cell, titles[at] ?? '', look),
+        hAlign: isLeft[at] ? 'left' : 'right',
+      })),
+    )
   }
-  yield `${border(frame.bottom)}\n`
+  const text = `${table.toString()}\n`
+  // etcdctl's ASCII table has the line below the header even when no row follows.
+  const hasTwoLastLines = rows.length === 0 && look.tableStyle === 'ascii'
+  return hasTwoLastLines ? text + text.slice(0, text.indexOf('\n') + 1) : text
 }
 
-interface Layout {
-  titles: readonly string[]
-  widths: readonly number[]
-  isLeft: readonly boolean[]
-  look: Look
+function libraryChars(tableStyle: TableStyle): Record<CliTable3.CharName, string> {
+  const { line, bar, top, middle, bottom } = frames[tableStyle]
+  return {
+    top: line,
+    'top-left': top.charAt(0),
+    'top-mid': top.charAt(1),
+    'top-right': top.charAt(2),
+    mid: line,
+    'left-mid': middle.charAt(0),
+    'mid-mid': middle.charAt(1),
+    'right-mid': middle.charAt(2),
+    bottom: line,
+    'bottom-left': bottom.charAt(0),
+    'bottom-mid': bottom.charAt(1),
+    'bottom-right': bottom.charAt(2),
+    left: bar,
+    middle: bar,
+    right: bar,
+  }
 }
 
-function rowLines(rows: Box['rows'], { titles, widths, isLeft, look }: Layout): string[] {
-  const paint = (row: readonly string[]) =>
-    row.map((content, index) => painted(content, titles[index] ?? '', look))
-  if (rows.every((row) => row.every(isPlain))) {
-    const { bar } = frames[look.tableStyle]
-    return rows.map((row) => {
-      const cells = paint(row).map((content, index) => {
-        // The colour does not count.
-        const room = ' '.repeat((widths[index] ?? 0) - (row[index]?.length ?? 0))
-        return isLeft[index] ? content + room : room + content
-      })
-      return `${bar} ${cells.join(` ${bar} `)} ${bar}`
-    })
-  }
-  const cells = rows.map((row) =>
-    paint(row).map((content, index) => {
-      return { content, hAlign: isLeft[index] ? ('left' as const) : ('right' as const) }
-    }),
+export function* streamedBox({ titles, rows, isLeft }: Box, look: Look): Generator<string> {
+  const widths = titles.map((title, at) =>
+    rows.reduce((width, row) => Math.max(width, cellWidth(row[at] ?? '')), title.length),
   )
-  return boxLines(cells, widths, look).slice(1, -1)
+  const drawer = newBoxDrawer({ titles, widths, isLeft, widthOf: cellWidth }, look)
+  yield drawer.header
+  // Without rows the Unicode form goes from the header to the bottom; ASCII draws both lines.
+  if (rows.length > 0 || look.tableStyle === 'ascii') yield drawer.separator
+  for (let from = 0; from < rows.length; from += chunkRows) {
+    yield rows
+      .slice(from, from + chunkRows)
+      .map(drawer.row)
+      .join('')
+  }
+  yield drawer.bottom
 }
 
-/** One line in which each character takes one column. */
-const isPlain = (cell: string): boolean => /^[\x20-\x7e]*$/.test(cell)
-
-function boxLines(
-  rows: CliTable3.Cell[][],
-  widths: readonly number[] | undefined,
-  { tableStyle }: Pick<Look, 'tableStyle'>,
-): string[] {
-  const { bar } = frames[tableStyle]
-  const chars = { left: bar, right: bar, middle: bar }
-  const style = { head: [], border: [], compact: true }
-  const colWidths = widths?.map((width) => width + padding) ?? []
-  const box = new CliTable3({ chars, colWidths, style })
-  box.push(...rows)
-  return box.toString().split('\n')
-}
-
-/** Columns of a terminal that the cell needs: of its longest line, wide characters as two. */
+/** The columns that the longest line of a cell takes. */
 function cellWidth(cell: string): number {
-  if (isPlain(cell)) return cell.length
-  // cli-table3 measures for itself, and what it draws must fit what is measured here.
-  const [top = ''] = boxLines([[cell]], undefined, { tableStyle: 'unicode' })
-  return top.length - borders - padding
+  if (/^[\x20-\x7e]*$/.test(cell)) return cell.length
+  // cli-table3 has its own version of string-width, and both drawers must measure alike.
+  const table = new CliTable3({ style: { head: [], border: [] } })
+  table.push([cell])
+  return table.width - borders - padding
 }
 
-const bold = (text: string, { chalk }: Look): string => chalk?.bold(text) ?? text
+interface Layout extends Pick<Box, 'titles' | 'isLeft'> {
+  /** No line of a cell may be wider than its column. */
+  widths: readonly number[]
+  widthOf(line: string): number
+}
+
+/** The parts of a box; each is one or more whole lines. */
+export interface BoxDrawer {
+  readonly header: string
+  readonly separator: string
+  row(cells: Row): string
+  readonly bottom: string
+}
+
+/** The streaming drawer: with fixed column widths, it draws each row without knowing the others. */
+export function newBoxDrawer({ titles, widths, isLeft, widthOf }: Layout, look: Look): BoxDrawer {
+  const { line, bar, top, middle, bottom } = frames[look.tableStyle]
+  const border = ([left, between, right]: string): string =>
+    `${left}${widths.map((width) => line.repeat(width + padding)).join(between)}${right}\n`
+  const joined = (cells: Row): string => `${bar} ${cells.join(` ${bar} `)} ${bar}\n`
+  const centered = titles.map((title, at) => {
+    const free = (widths[at] ?? 0) - title.length
+    const [before, after] = [Math.floor(free / 2), Math.ceil(free / 2)]
+    return ' '.repeat(before) + look.paint('door', title) + ' '.repeat(after)
+  })
+  const aligned = (plain: string, shown: string, at: number): string => {
+    const space = ' '.repeat((widths[at] ?? 0) - widthOf(plain))
+    return isLeft[at] ? shown + space : space + shown
+  }
+  function row(cells: Row): string {
+    const shown = cells.map((cell, at) => painted(cell, titles[at] ?? '', look))
+    if (!cells.some((cell) => cell.includes('\n'))) {
+      return joined(cells.map((cell, at) => aligned(cell, shown[at] ?? '', at)))
+    }
+    const columns = cells.map((cell, at) => {
+      const shownLines = (shown[at] ?? '').split('\n')
+      return cell.split('\n').map((plain, index) => aligned(plain, shownLines[index] ?? '', at))
+    })
+    const height = Math.max(...columns.map(({ length }) => length))
+    return Array.from({ length: height }, (_, index) =>
+      joined(columns.map((lines, at) => lines[index] ?? aligned('', '', at))),
+    ).join('')
+  }
+  return {
+    header: border(top) + joined(centered),
+    separator: border(middle),
+    row,
+    bottom: border(bottom),
+  }
+}
 
 /** Colour for what a person looks for in a report: what is well, what is not. */
-export function painted(text: string, title: string, { chalk }: Look): string {
-  if (chalk === undefined || text === '') return text
-  const paint = colors[`${title} ${text}`] ?? colors[title]
-  return paint === undefined ? text : chalk[paint](text)
+export function painted(text: string, title: string, { paint }: Look): string {
+  if (paint === noPaint) return text
+  const ink = inks[`${title} ${text}`] ?? inks[title]
+  return ink === undefined ? text : paint(ink, text)
 }
 
-const colors: Readonly<Record<string, 'green' | 'red' | 'yellow'>> = {
-  'HEALTH true': 'green',
-  'HEALTH false': 'red',
-  'STATUS started': 'green',
-  'STATUS unstarted': 'yellow',
-  'EVENT PUT': 'green',
-  'EVENT DELETE': 'red',
-  ERROR: 'red',
-  ERRORS: 'red',
-  ALARM: 'red',
-}
-
-/** Beside each cell, and at the end of the line. */
-const [cellBorders, endBorder] = [3, 1]
-
-/** Whether the lines of the box are longer than that. */
-export function isWider({ titles, rows }: Box, columns: number): boolean {
-  const widths = titles.map(({ length }) => length)
-  for (const row of rows) {
-    row.forEach((cell, at) => {
-      const width = Math.max(...cell.split('\n').map(textWidth))
-      if (width > (widths[at] ?? 0)) widths[at] = width
-    })
-  }
-  return widths.reduce((sum, width) => sum + width + cellBorders, endBorder) > columns
-}
-
-/** Between a title and its value. */
-const gap = '   '
-
-/** However narrow the terminal is. */
-const valueWidthMin = 8
-
-/**
- * A table that is wider than the terminal, as records one below the other. Its lines would wrap
- * otherwise, and nobody could tell the columns apart:
- *
- *     ENDPOINT   127.0.0.1:2379
- *     VERSION    3.7.4
- *
- *     ENDPOINT   127.0.0.1:22379
- *
- * What has no value is left out. A long value goes on below itself.
- */
-export function* recordTexts(
-  { titles, rows }: Box,
-  { columns, ...look }: Look & { columns: number },
-): Generator<string> {
-  const titleWidth = Math.max(...titles.map(({ length }) => length))
-  const room = Math.max(valueWidthMin, columns - titleWidth - gap.length)
-  const below = ' '.repeat(titleWidth)
-  let between = ''
-  for (const row of rows) {
-    const lines = titles.flatMap((title, at) => {
-      const cell = row[at] ?? ''
-      if (cell === '') return []
-      const parts = cell.split('\n').flatMap((line) => folded(line, room))
-      return parts.map((part, index) => {
-        const name = (index === 0 ? title : below).padEnd(titleWidth)
-        return `${look.chalk?.bold(name) ?? name}${gap}${painted(part, title, look)}\n`
-      })
-    })
-    yield between + lines.join('')
-    between = '\n'
-  }
+const inks: Readonly<Record<string, Ink>> = {
+  'HEALTH true': 'good',
+  'HEALTH false': 'bad',
+  'STATUS started': 'good',
+  'STATUS unstarted': 'past',
+  'EVENT PUT': 'good',
+  'EVENT DELETE': 'bad',
+  ERROR: 'bad',
+  ERRORS: 'bad',
+  ALARM: 'bad',
 }

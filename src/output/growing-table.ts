@@ -1,9 +1,11 @@
 // growing-table.ts: one table that rows are added to for as long as somebody watches. What comes
 // later cannot change the widths, so they are settled with the first rows and the terminal: long
 // cells are cut, and columns that have no room at all are left out.
+
+import { type BoxDrawer, type Look, newBoxDrawer } from './box.js'
 import { type Column, cellText, titleOf } from './column.js'
 import { newTableShow } from './shown-text.js'
-import { cutTo, textWidth } from './text-width.js'
+import type { Terminal } from './terminal.js'
 
 export interface GrowingTable {
   /** The lines that these rows add; before the first ones the header. */
@@ -29,12 +31,13 @@ interface FittedColumn {
 
 export function newGrowingTable(
   columns: readonly Column<unknown>[],
-  { hex, width }: { hex: boolean; width: number },
+  { hex, look, terminal }: { hex: boolean; look: Look; terminal: Terminal },
 ): GrowingTable {
+  const { width, textWidth, cutTo } = terminal
   const show = newTableShow({ hex })
   const cellOf = (column: Column<unknown>, row: unknown): string =>
     cellText(column, row, show).replaceAll('\n', ' ').trim()
-  let places: FittedColumn[] | undefined
+  let layout: { fitted: readonly FittedColumn[]; drawer: BoxDrawer } | undefined
   let isCut = false
 
   function settled(rows: readonly unknown[]): FittedColumn[] {
@@ -55,10 +58,12 @@ export function newGrowingTable(
     return all
   }
 
-  const line = (cells: readonly string[]): string => `| ${cells.join(' | ')} |\n`
-  const header = (all: readonly FittedColumn[]): string => {
-    const border = `+${all.map((place) => '-'.repeat(place.width + 2)).join('+')}+\n`
-    return `${border}${line(all.map(({ title, width: room }) => title.padEnd(room)))}${border}`
+  function layOut(rows: readonly unknown[]) {
+    const fitted = settled(rows)
+    const titles = fitted.map(({ title }) => title)
+    const widths = fitted.map((one) => one.width)
+    const isLeft = fitted.map(({ column }) => column.isLeft ?? false)
+    return { fitted, drawer: newBoxDrawer({ titles, widths, isLeft, widthOf: textWidth }, look) }
   }
 
   return {
@@ -66,20 +71,20 @@ export function newGrowingTable(
       return isCut
     },
     add(rows) {
-      const isFirst = places === undefined
-      places ??= settled(rows)
+      const isFirst = layout === undefined
+      layout ??= layOut(rows)
+      const { fitted, drawer } = layout
       const lines = rows.map((row) =>
-        line(
-          (places ?? []).map(({ column, width: room }) => {
+        drawer.row(
+          fitted.map(({ column, width: columnWidth }) => {
             const whole = cellOf(column, row)
-            const cell = cutTo(whole, room)
+            const cell = cutTo(whole, columnWidth)
             isCut ||= cell !== whole
-            const space = ' '.repeat(room - textWidth(cell))
-            return column.isLeft ? cell + space : space + cell
+            return cell
           }),
         ),
       )
-      return (isFirst ? header(places) : '') + lines.join('')
+      return (isFirst ? drawer.header + drawer.separator : '') + lines.join('')
     },
   }
 }

@@ -26,7 +26,7 @@ import {
   statusColumns,
 } from './cluster-columns.js'
 import { type Column, rowLine } from './column.js'
-import { newPaint, type Paint } from './ink.js'
+import { noPaint, type Paint } from './ink.js'
 import { memberColumns } from './member-columns.js'
 import { hexId, spacePaddedId, zeroPaddedId } from './numbers.js'
 import { rangePieces } from './raw-range.js'
@@ -250,7 +250,7 @@ function roleGet(out: ByteText, { role, response }: ResultOf<'roleGet'>): void {
   }
 }
 
-function health(rows: readonly EndpointHealth[], paint: Paint = newPaint(false)) {
+function health(rows: readonly EndpointHealth[], paint: Paint = noPaint) {
   const lines = { stdout: '', stderr: '' }
   for (const { endpoint, tookNs, error } of rows) {
     if (error === '') {

@@ -1,16 +1,18 @@
-// table.ts: rows as boxes for people. This module is loaded only when a table is asked for, and
-// chalk only for colour.
+// table.ts: rows as boxes for people. This module is loaded only when a table is asked for, chalk
+// only for colour, and string-width only for a terminal.
 //
 // A table is drawn when its widest cells are known, so all of it is kept until then. Cells are not
 // wrapped. One that is so long that nobody reads it is cut, as every row would be as wide.
 import { getHeapStatistics } from 'node:v8'
 import { noRange } from '../api/range-rest.js'
 import { progressLine, userDetail } from './answer-parts.js'
-import { boxTexts, isWider, recordTexts } from './box.js'
+import { boxTexts } from './box.js'
 import { ByteText } from './byte-text.js'
 import { cellText, titleOf } from './column.js'
 import { type GrowingTable, newGrowingTable } from './growing-table.js'
+import { loadPaint } from './ink.js'
 import { pairRows } from './pair-columns.js'
+import { isWider, recordTexts } from './record-list.js'
 import {
   type Format,
   type FormatSettings,
@@ -19,9 +21,12 @@ import {
 } from './result.js'
 import { sheetOf } from './sheets.js'
 import { newTableShow, shortened } from './shown-text.js'
+import { loadTerminal } from './terminal.js'
 
 export async function newTable(settings: FormatSettings): Promise<Format> {
   const newWriter = await newTableRows(settings)
+  const look = { tableStyle: settings.tableStyle, paint: await loadPaint(settings.color) }
+  const terminal = await loadTerminal(settings.width)
   let growing: GrowingTable | undefined
   const print: Format['print'] = (result) => {
     if (result.kind === 'userDetail') return userDetail(result, print)
@@ -32,9 +37,9 @@ export async function newTable(settings: FormatSettings): Promise<Format> {
     if (result.kind === 'watch' && result.response.events.length === 0) {
       return { stdout: progressLine(result.response) }
     }
-    if (result.kind === 'watch' && settings.width !== undefined) {
+    if (result.kind === 'watch' && terminal !== undefined) {
       const isFirst = growing === undefined
-      growing ??= newGrowingTable(sheet.columns, { hex: settings.hex, width: settings.width })
+      growing ??= newGrowingTable(sheet.columns, { hex: settings.hex, look, terminal })
       const stdout = growing.add(sheet.rows)
       return isFirst && growing.isCut ? { stdout, stderr: cutHint } : { stdout }
     }
@@ -80,7 +85,8 @@ const cellBytes = 32
 
 export async function newTableRows(settings: FormatSettings): Promise<RowFormat> {
   const { hex, tableStyle, color, width } = settings
-  const chalk = color ? new (await import('chalk')).Chalk({ level: 1 }) : undefined
+  const look = { tableStyle, paint: await loadPaint(color) }
+  const terminal = await loadTerminal(width)
   const show = newTableShow({ hex })
   return (columns) => {
     const rows: string[][] = []
@@ -112,10 +118,8 @@ export async function newTableRows(settings: FormatSettings): Promise<RowFormat>
           isLeft: used(columns.map(({ isLeft = false }) => isLeft)),
           rows: isUsed.every((one) => one) ? rows : rows.map(used),
         }
-        const isTooWide = width !== undefined && isWider(box, width)
-        const texts = isTooWide
-          ? recordTexts(box, { tableStyle, chalk, columns: width })
-          : boxTexts(box, { tableStyle, chalk })
+        const isTooWide = terminal !== undefined && isWider(box, terminal)
+        const texts = isTooWide ? recordTexts(box, look, terminal) : boxTexts(box, look)
         for (const lines of texts) out.text(lines)
       },
     }

@@ -1,47 +1,53 @@
-// text-width.ts: how many columns of a terminal a text takes, and where to fold it. Most letters of
-// East Asia and pictures take two, accents that stand by themselves none.
+// text-width.ts: measures, folds and cuts text by the terminal columns that it takes.
+//
+// string-width takes tens of milliseconds to load. Commands import this module lazily, and only
+// when they fit their output to a terminal.
+import stringWidth from 'string-width'
 
-const wide = new RegExp(
-  [
-    '[\\u1100-\\u115f\\u2e80-\\u303e\\u3041-\\ua4cf\\ua960-\\ua97f\\uac00-\\ud7a3\\uf900-\\ufaff]',
-    '[\\ufe30-\\ufe6f\\uff01-\\uff60\\uffe0-\\uffe6\\u{20000}-\\u{3fffd}]',
-    '\\p{Emoji_Presentation}',
-  ].join('|'),
-  'u',
-)
-const empty = /[\p{M}\p{Cf}]/u
+export const textWidth = (text: string): number => stringWidth(text)
 
-const widthOf = (character: string): number => {
-  if (character >= ' ' && character <= '~') return 1
-  return empty.test(character) ? 0 : wide.test(character) ? 2 : 1
+const segmenter = new Intl.Segmenter()
+
+/** The segmenter's time grows with the square of the text's length, so it gets chunks. */
+const chunkLength = 512
+
+/** Yields the grapheme clusters: an emoji sequence, or a letter with its accents, stays whole. */
+function* graphemes(text: string): Generator<string> {
+  if (/^[\x20-\x7e]*$/.test(text)) return yield* text
+  for (let start = 0; start < text.length; ) {
+    const chunk = text.slice(start, start + chunkLength)
+    const clusters = Array.from(segmenter.segment(chunk), ({ segment }) => segment)
+    // The end of a chunk may split a surrogate pair, and with it the cluster before that pair.
+    if (start + chunkLength < text.length && clusters.length > 2) clusters.length -= 2
+    for (const cluster of clusters) {
+      start += cluster.length
+      yield cluster
+    }
+  }
 }
 
-export function textWidth(text: string): number {
-  if (/^[\x20-\x7e]*$/.test(text)) return text.length
-  let width = 0
-  for (const character of text) width += widthOf(character)
-  return width
-}
-
-/** The text in lines that are no wider; nothing is lost. */
-export function folded(text: string, widthMax: number): string[] {
-  const lines: string[] = []
+function* foldedLines(text: string, widthMax: number): Generator<string> {
   let [line, width] = ['', 0]
-  for (const character of text) {
-    const more = widthOf(character)
+  for (const grapheme of graphemes(text)) {
+    const more = stringWidth(grapheme)
     if (width + more > widthMax && line !== '') {
-      lines.push(line)
+      yield line
       line = ''
       width = 0
     }
-    line += character
+    line += grapheme
     width += more
   }
-  return [...lines, line]
+  yield line
 }
+
+/** The text in lines that are no wider; nothing is lost. */
+export const folded = (text: string, widthMax: number): string[] => [...foldedLines(text, widthMax)]
 
 /** The text, cut off where it is too wide. */
 export function cutTo(text: string, widthMax: number): string {
-  if (textWidth(text) <= widthMax) return text
-  return `${folded(text, Math.max(1, widthMax - 1))[0]}…`
+  const [whole] = foldedLines(text, widthMax)
+  if (whole === text && textWidth(text) <= widthMax) return text
+  const [start] = foldedLines(text, Math.max(1, widthMax - 1))
+  return `${start}…`
 }

@@ -9,11 +9,13 @@ import { beginning, type Size, type State } from '../../src/browse/state.js'
 import { Terminal } from '../../src/browse/terminal.js'
 import { update } from '../../src/browse/update.js'
 import { view } from '../../src/browse/view.js'
-import { newPaint } from '../../src/output/ink.js'
+import { loadPaint, noPaint } from '../../src/output/ink.js'
 import { tsctl } from '../conformance/tools.js'
 import { startEmbedded } from '../support/embedded.js'
 import { type PageServer, startPageServer } from '../support/page-server.js'
 import { TerminalText } from './terminal.js'
+
+const colorPaint = await loadPaint(true)
 
 const folder = new URL('../../fixtures/browse/', import.meta.url)
 
@@ -64,7 +66,7 @@ async function settled(page: PageServer, state: State): Promise<State> {
 function textOf(state: State, isColored: boolean): string {
   const shown = new TerminalText(state.size)
   new Terminal(new PassThrough(), (text) => shown.write(text)).draw(
-    view(state, newPaint(isColored)),
+    view(state, isColored ? colorPaint : noPaint),
   )
   return shown.text()
 }

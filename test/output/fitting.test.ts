@@ -2,6 +2,7 @@
 // pipe, and for etcdctl, they are as wide as they get.
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { newGrowingTable } from '../../src/output/growing-table.js'
+import { noPaint } from '../../src/output/ink.js'
 import { cutTo, folded, textWidth } from '../../src/output/text-width.js'
 import { run } from '../command-line/run.js'
 import { type Embedded, startEmbedded } from '../support/embedded.js'
@@ -82,7 +83,11 @@ test('a table that grows keeps its widths', () => {
     { name: 'revision', value: ({ revision }: { revision: number }) => revision },
   ]
   // The rows are made for these columns.
-  const table = newGrowingTable(columns as never, { hex: false, width: 40 })
+  const table = newGrowingTable(columns as never, {
+    hex: false,
+    look: { tableStyle: 'ascii', paint: noPaint },
+    terminal: { width: 40, textWidth, folded, cutTo },
+  })
   const first = table.add([{ key: 'a', revision: 1 }])
   const later = table.add([{ key: 'b'.repeat(50), revision: 12 }])
   expect(first.split('\n')).toHaveLength(5)
@@ -95,4 +100,22 @@ test('texts are folded and cut by the columns that they take', () => {
   expect(folded('漢字漢字', 5)).toEqual(['漢字', '漢字'])
   expect(cutTo('漢字漢字', 5)).toBe('漢字…')
   expect(cutTo('plain', 5)).toBe('plain')
+})
+
+test('an emoji sequence takes two columns and is never split', () => {
+  const family = '👨\u200d👩\u200d👧'
+  expect(textWidth(family)).toBe(2)
+  expect(cutTo(family.repeat(3), 5)).toBe(`${family.repeat(2)}…`)
+  for (const start of ['', 'a', 'ab', 'abc', 'abcd']) {
+    expect(folded(start + family.repeat(200), 1)).toEqual([...start, ...Array(200).fill(family)])
+  }
+})
+
+test.each([
+  ['ascii', /^\+-+\+.*\n\| .*\n\+-.*\n\| +PUT \|/],
+  ['unicode', /^┌─+┬.*\n│ .*\n├─.*\n│ +PUT │/],
+])('watch on a terminal draws its table in %s', async (style, start) => {
+  const args = ['watch', '/app/port', '--rev=1', '--count=1', '-w', 'table', '--table-style', style]
+  const { stdout } = await tsctl(args, { terminal: { columns: 120 } })
+  expect(plain(`${stdout}`).replace(/PUT +/, 'PUT ')).toMatch(start)
 })

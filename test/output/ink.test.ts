@@ -23,20 +23,20 @@ async function shown(words: string[], env = {}, program: 'tsctl' | 'etcdctl' = '
 test.each<[string[], string[]]>([
   [
     ['ls', '/app'],
-    ['\x1b[1mdb/\x1b[0m\n', 'mode\n'],
+    ['\x1b[1mdb/\x1b[22m\n', 'mode\n'],
   ],
   [
     ['diff', '/app', '--from', '3'],
-    ['\x1b[36m~\x1b[0m /app/mode', '\x1b[31m-live', '\x1b[32m+test'],
+    ['\x1b[36m~\x1b[39m /app/mode', '\x1b[31m-live', '\x1b[32m+test'],
   ],
-  [['copy', '/app', '/new', '--dry-run'], ['\x1b[32m+\x1b[0m /new/mode']],
+  [['copy', '/app', '/new', '--dry-run'], ['\x1b[32m+\x1b[39m /new/mode']],
   [
     ['history', '/app/mode', '--diff'],
     ['\x1b[31m-live', '\x1b[32m+test'],
   ],
-  [['doctor'], ['\x1b[32mok      \x1b[0m leader']],
-  [['status'], ['\x1b[32mhealthy\x1b[0m ', '\x1b[32m1 of 1 members healthy']],
-  [['endpoint', 'health'], ['is \x1b[32mhealthy\x1b[0m: ']],
+  [['doctor'], ['\x1b[32mok      \x1b[39m leader']],
+  [['status'], ['\x1b[32mhealthy\x1b[39m ', '\x1b[32m1 of 1 members healthy']],
+  [['endpoint', 'health'], ['is \x1b[32mhealthy\x1b[39m: ']],
 ])('%j', async (words, parts) => {
   const colored = await shown(words)
   for (const part of parts) expect(colored).toContain(part)
@@ -51,7 +51,7 @@ test('an error begins in red, for a person alone', async () => {
     const around = { env, connection: 'real' as const, terminal: { columns: 80 }, program }
     return (await run(['get', 'a', ...words], around)).stderr
   }
-  const red = '\x1b[31mError:\x1b[0m '
+  const red = '\x1b[31mError:\x1b[39m '
   expect(await failed(['--nonsense'])).toContain(red)
   expect(await failed(['--rev=99'])).toContain(red)
   expect(await failed(['--rev=99', '--color=never'])).toMatch(/^Error: /m)

@@ -1,6 +1,7 @@
 // What a person at a terminal sees of a server, and that others see what they saw before.
 import { expect, test } from 'vitest'
-import { readyText, shortLine } from '../../../src/commands/server.js'
+import { shortLine } from '../../../src/commands/server/terminal-log.js'
+import { readyText } from '../../../src/commands/server.js'
 import { liveRun } from '../../command-line/live-run.js'
 import { freePorts } from '../../support/free-ports.js'
 

@@ -1,0 +1,12 @@
+// terminal.ts: loads the text measurement lazily, so that output to a pipe does not pay for it.
+import type * as measurement from './text-width.js'
+
+/** The width of a terminal in columns, and the functions that fit text to it. */
+export type Terminal = typeof measurement & { readonly width: number }
+
+/** Returns undefined if there is no width to fit. */
+export async function loadTerminal(width: number | undefined): Promise<Terminal | undefined> {
+  if (width === undefined) return undefined
+  const { textWidth, folded, cutTo } = await import('./text-width.js')
+  return { width, textWidth, folded, cutTo }
+}
