@@ -4,14 +4,17 @@
 //     npm run record-release b6f996c
 //
 // It writes fixtures/released/NAME/ by using the tool as people do: a server that is stopped and
-// one that is killed, a snapshot, exports, contexts, the state of a watch.
+// one that is killed, a snapshot, exports, contexts, the state of a watch, a followed backup and
+// undo data.
 import { execFile } from 'node:child_process'
 import { copyFile, mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { promisify } from 'node:util'
+import { currentTypeGraph } from '../test/released/public-types.js'
 import { currentSurface } from '../test/released/surface.js'
 import { runTsctl, startServerProcess } from '../test/support/server-process.js'
+import { recordBackup } from './record-backup.js'
 
 const [name] = process.argv.slice(2)
 if (name === undefined || !/^[\w.]+$/.test(name)) {
@@ -134,12 +137,15 @@ async function record(): Promise<void> {
   }
   const surface = await currentSurface()
   await writeFile(path.join(target, 'surface.json'), `${JSON.stringify(surface, null, 2)}\n`)
+  const nodes = currentTypeGraph().map((node) => JSON.stringify(node))
+  await writeFile(path.join(target, 'types.json'), `[\n${nodes.join(',\n')}\n]\n`)
   const printed = { killed, snapshot, files, watches }
   await writeFile(path.join(target, 'answers.json'), `${JSON.stringify(printed, null, 2)}\n`)
 }
 
 try {
   await record()
+  await recordBackup({ target, work })
 } finally {
   await rm(work, { recursive: true, force: true })
 }

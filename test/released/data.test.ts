@@ -2,7 +2,7 @@
 // of a member that was stopped and of one that was killed, a snapshot; and where the release had
 // them, exports, contexts and the state of a watch.
 import { execFile } from 'node:child_process'
-import { copyFile, mkdir, mkdtemp, rm } from 'node:fs/promises'
+import { copyFile, mkdir, mkdtemp, readFile, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { promisify } from 'node:util'
@@ -115,6 +115,32 @@ describe.each(releases.filter(({ answers }) => answers.files !== undefined))(
       for (const [line, expected] of Object.entries(answers.files ?? {})) {
         expect(await printed(release, line, env), line).toBe(expected)
       }
+    })
+
+    test('every form of an export is written as it was', async () => {
+      const withoutSource = (text: string): string => text.replace(/("from":|from: )[^,\n]*/, '')
+      const command = 'export conf --from FILE'
+      const exported = path.join(dir, release.name, 'exported')
+      await printed(release, `${command} --to-dir ${exported}`)
+      const written = {
+        'conf.jsonl': await printed(release, command),
+        'conf.yaml': await printed(release, `${command} --format yaml`),
+        'conf/%export.jsonl': await readFile(path.join(exported, '%export.jsonl'), 'utf8'),
+      }
+      for (const [file, text] of Object.entries(written)) {
+        const recorded = await readFile(path.join(folder, file), 'utf8')
+        expect(withoutSource(text), file).toBe(withoutSource(recorded))
+      }
+    })
+
+    test('contexts are written as they were', async () => {
+      const env = { XDG_CONFIG_HOME: path.join(dir, release.name, 'config') }
+      const prod = '--endpoints https://10.0.0.1:2379 --user root --protect /orders/'
+      await printed(release, `context set prod ${prod}`, env)
+      await printed(release, 'context set dev --endpoints http://127.0.0.1:2379 --read-only', env)
+      await printed(release, 'context use dev', env)
+      const written = await readFile(path.join(env.XDG_CONFIG_HOME, 'tsctl/config.yaml'), 'utf8')
+      expect(written).toBe(await readFile(path.join(folder, 'config/tsctl/config.yaml'), 'utf8'))
     })
 
     test('every form of an export is imported as it was', async () => {

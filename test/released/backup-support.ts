@@ -1,0 +1,55 @@
+// backup-support.ts: what the recording of a release's backup and its tests have in common.
+import { execFile } from 'node:child_process'
+import { mkdir } from 'node:fs/promises'
+import { promisify } from 'node:util'
+import { type Bucket, openBucket } from '../../src/bucket/bucket.js'
+import { bucketSettings } from '../../src/bucket/settings.js'
+import { systemClock } from '../../src/platform/clock.js'
+import { systemFiles } from '../../src/platform/files.js'
+import { systemRandom } from '../../src/platform/random.js'
+import type { S3Server } from '../support/s3-server.js'
+
+export type Layout = 'folder' | 'bucket'
+
+/** The contents of backup.json. */
+export interface BackupRecording {
+  /** Standard output by command line. In both, BACKUP stands for the location of the backup. */
+  readonly outputs: Readonly<Record<Layout, Readonly<Record<string, string>>>>
+  /** The last revision of the cluster and of both backups. */
+  readonly revision: number
+  /** The address of the cluster, which the undo files name. */
+  readonly endpoint: string
+  /** The revisions that the undo files cover, as `rollback --changes` takes them. */
+  readonly undoRevisions: string
+}
+
+export const bucketUrl = 's3://backups/prod'
+export const objectPrefix = 'prod/'
+
+export const s3Env = (s3: S3Server): Record<string, string> => ({
+  ...s3.env,
+  AWS_ENDPOINT_URL: s3.endpoint,
+})
+
+export async function createBucket(s3: S3Server): Promise<Bucket> {
+  await s3.createBucket('backups')
+  const machine = { env: s3Env(s3), files: systemFiles, clock: systemClock, random: systemRandom }
+  return openBucket('backups', await bucketSettings(machine))
+}
+
+/** Replaces the location of the backup and its age, which differ from run to run. */
+export const normalizeOutput = (output: string, { location }: { location: string }): string =>
+  output
+    .replaceAll(location, 'BACKUP')
+    .replace(/"lagSeconds":[\d.]+/, '"lagSeconds":0')
+    .replace(/[\d.]+ s ago/, '0 s ago')
+
+export async function packFolder(folder: string, { to }: { to: string }): Promise<void> {
+  await promisify(execFile)('tar', ['-czf', to, '-C', folder, '.'])
+}
+
+export async function unpackArchive(archive: string, { to }: { to: string }): Promise<string> {
+  await mkdir(to, { recursive: true })
+  await promisify(execFile)('tar', ['-xzf', archive, '-C', to])
+  return to
+}

@@ -1,0 +1,203 @@
+// Backups and undo data that released versions wrote are read completely, give the output that they
+// gave, and can be continued. scripts/record-backup.ts describes what happened to the cluster.
+
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { existsSync, readFileSync } from 'node:fs'
+import { cp, mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import path from 'node:path'
+import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
+import { decodeBegin, encodeBegin } from '../../src/backup/begin.js'
+import { finishedFiles, readChain } from '../../src/backup/chain.js'
+import { openIndex } from '../../src/backup/key-index.js'
+import { proofIn, writeProof } from '../../src/backup/proof.js'
+import { folderStore } from '../../src/backup/store.js'
+import { systemFiles } from '../../src/platform/files.js'
+import { thisProcess } from '../../src/storage/dir-lock.js'
+import { run } from '../command-line/run.js'
+import { startEmbedded } from '../support/embedded.js'
+import { programWords } from '../support/program.js'
+import { describeWithS3, startS3Server } from '../support/s3-server.js'
+import {
+  type BackupRecording,
+  bucketUrl,
+  createBucket,
+  type Layout,
+  normalizeOutput,
+  objectPrefix,
+  s3Env,
+  unpackArchive,
+} from './backup-support.js'
+import { releases } from './releases.js'
+
+type Env = Record<string, string>
+
+const slowTestMs = 120_000
+const polling = { timeout: 60_000, interval: 100 }
+
+let dir = ''
+beforeEach(async () => {
+  dir = await mkdtemp(path.join(tmpdir(), 'released-backup-'))
+  vi.stubEnv('TZ', 'UTC')
+})
+afterEach(async () => {
+  vi.unstubAllEnvs()
+  await rm(dir, { recursive: true, force: true })
+})
+
+async function tsctl(line: string, env: Env = {}): Promise<string> {
+  const { code, stdout, stderr } = await run(line.split(' '), { env, connection: 'real' })
+  expect(code, `${line}: ${stderr}`).toBe(0)
+  return stdout.toString()
+}
+
+/** Starts `backup follow`. Disposal stops it. */
+function startFollowing(location: string, env: Env) {
+  const [program = '', ...programArgs] = programWords()
+  const args = [...programArgs, 'backup', 'follow', location, '--upload-every=200ms']
+  const child = spawn(program, args, { env })
+  const closed = once(child, 'close')
+  let log = ''
+  child.stderr.on('data', (chunk) => {
+    log += chunk
+  })
+  return {
+    log: () => log,
+    async [Symbol.asyncDispose]() {
+      child.kill('SIGTERM')
+      await closed
+    },
+  }
+}
+
+const withBackup = releases.filter(({ folder }) => existsSync(path.join(folder, 'backup.json')))
+
+describe.each(withBackup)('the backup of $name', ({ folder }) => {
+  const recording: BackupRecording = JSON.parse(readFileSync(`${folder}/backup.json`, 'utf8'))
+  const unpack = (name: Layout | 'cluster'): Promise<string> =>
+    unpackArchive(path.join(folder, `backup-${name}.tar.gz`), { to: path.join(dir, name) })
+
+  async function expectOutputs(layout: Layout, location: string, env: Env = {}): Promise<void> {
+    for (const [line, expected] of Object.entries(recording.outputs[layout])) {
+      const output = await tsctl(line.replace('BACKUP', location), env)
+      expect(normalizeOutput(output, { location }), line).toBe(expected)
+    }
+  }
+
+  /** The recorded writer was killed, so this also takes over its lock or its unfinished file. */
+  async function expectToContinue(location: string, bucketEnv: Env = {}): Promise<void> {
+    await using server = await startEmbedded({ dataDir: await unpack('cluster') })
+    const env = { ...bucketEnv, ETCDCTL_ENDPOINTS: server.endpoint }
+    const status = async () => JSON.parse(await tsctl(`backup status ${location} -w json`, env))
+    await tsctl('put app/a continued', env)
+    await using writer = startFollowing(location, env)
+    await expect
+      .poll(writer.log, polling)
+      .toContain(`continues after revision ${recording.revision}`)
+    const continued = { revision: recording.revision + 1, gaps: 1, problems: 0 }
+    await expect.poll(status, polling).toMatchObject([continued])
+    const value = `get app/a --print-value-only --snapshot ${location}`
+    expect(await tsctl(value, env)).toBe('continued\n')
+    expect(await tsctl(`${value}@10`, env)).toBe('3\n')
+    expect(await tsctl(`backup status ${location}`, env)).toMatch(/^histories +2:/m)
+    await tsctl(`backup verify ${location} --live`, env)
+  }
+
+  describe('in a folder', () => {
+    test('gives the recorded output', async () => {
+      await expectOutputs('folder', await unpack('folder'))
+    })
+
+    test('is continued', { timeout: slowTestMs }, async () => {
+      await expectToContinue(await unpack('folder'))
+    })
+
+    test('has segment headers that are encoded again byte for byte', async () => {
+      const backup = await unpack('folder')
+      const names = (await readdir(backup)).filter((name) => name.endsWith('.changes'))
+      expect(names).toHaveLength(6)
+      for (const name of names) {
+        const content = await readFile(path.join(backup, name), 'latin1')
+        const [json = ''] = /\{"format":(?:[^{}]|\{(?:[^{}]|\{[^{}]*\})*\})*\}/.exec(content) ?? []
+        expect(encodeBegin(decodeBegin(Buffer.from(json), name)).toString()).toBe(json)
+      }
+    })
+
+    // Readers silently ignore an index that they cannot open, so the output does not show this.
+    test('has key indexes that open and match their files', async () => {
+      const store = folderStore(await unpack('folder'), systemFiles)
+      const files = finishedFiles((await readChain(store)).runs)
+      expect(files.length).toBeGreaterThanOrEqual(6)
+      for (const file of files) {
+        const index = await openIndex(store, file)
+        expect(await index?.fits(store, file), file.name).toBe(true)
+        await index?.close()
+      }
+    })
+
+    test('has a verification result that is written again byte for byte', async () => {
+      const backup = await unpack('folder')
+      const verification = await proofIn(folderStore(backup, systemFiles))
+      if (verification === undefined) throw new Error('the verification result was not read')
+      const copy = path.join(dir, 'copy')
+      await mkdir(copy)
+      await writeProof(folderStore(copy, systemFiles), verification)
+      const [name = ''] = await readdir(copy)
+      expect(await readFile(`${copy}/${name}`, 'utf8')).toBe(
+        await readFile(`${backup}/${name}`, 'utf8'),
+      )
+    })
+
+    test('is not taken over while the owner of its lock is running', async ({ skip }) => {
+      skip(!existsSync('/proc/self/stat'), 'this system has no /proc')
+      const backup = await unpack('folder')
+      const lockFile = path.join(backup, 'follow.lock')
+      const lockFormat = /^\d+ \d+ [0-9a-f-]{36}\n$/
+      expect(await readFile(lockFile, 'utf8')).toMatch(lockFormat)
+      const owner = `${(await thisProcess(systemFiles)).identity}\n`
+      expect(owner).toMatch(lockFormat)
+      await writeFile(lockFile, owner)
+      const { stderr } = await run(['backup', 'follow', backup])
+      expect(stderr).toContain(`process ${process.pid}`)
+    })
+  })
+
+  describeWithS3('in a bucket', () => {
+    test('gives the recorded output and is continued', { timeout: slowTestMs }, async () => {
+      await using s3 = await startS3Server()
+      const bucket = await createBucket(s3)
+      const objects = await unpack('bucket')
+      for (const name of await readdir(objects)) {
+        await bucket.write(objectPrefix + name, await readFile(path.join(objects, name)))
+      }
+      await expectOutputs('bucket', bucketUrl, s3Env(s3))
+      await expectToContinue(bucketUrl, s3Env(s3))
+    })
+  })
+
+  test('undo data restores changed, created and deleted keys after a compaction', async () => {
+    await using server = await startEmbedded({ dataDir: await unpack('cluster') })
+    const state = path.join(dir, 'state')
+    const env = { ETCDCTL_ENDPOINTS: server.endpoint, XDG_STATE_HOME: state }
+    const rollback = `rollback --changes ${recording.undoRevisions} --leases renew --yes`
+    const withoutUndoData = await run(rollback.split(' '), { env, connection: 'real' })
+    expect(withoutUndoData.stderr).toContain('compacted')
+    // Undo data only applies to the address at which it was saved.
+    await cp(path.join(folder, 'state'), state, { recursive: true })
+    for (const name of await readdir(path.join(state, 'tsctl'))) {
+      const file = path.join(state, 'tsctl', name)
+      const content = await readFile(file, 'utf8')
+      await writeFile(file, content.replace(recording.endpoint, server.endpoint))
+    }
+    await tsctl(rollback, env)
+    const rows = (await tsctl('export', env)).trim().split('\n').slice(1, -1)
+    expect(rows.map((row) => JSON.parse(row))).toEqual([
+      { key: 'app/a', value: '3' },
+      { key: 'app/b', value: '1' },
+      { key: 'app/c', value: '2' },
+      { key: 'jobs/binary', valueBase64: '/wA=' },
+      { key: 'jobs/leased', value: 'x', lease: expect.any(String), ttl: 1_000_000 },
+    ])
+  })
+})
