@@ -51,7 +51,7 @@ export class JwtTokens implements Tokens {
     const exp = Math.floor((this.#clock.wall() + this.#ttlMs) / 1000)
     const signed = [
       { alg: this.#method, typ: 'JWT' },
-      { exp, revision, username: user },
+      { exp, revision, username: user } satisfies JwtClaimsJson,
     ]
       .map((part) => Buffer.from(JSON.stringify(part)).toString('base64url'))
       .join('.')
@@ -91,6 +91,13 @@ export class JwtTokens implements Tokens {
     if (nbf !== undefined && !(typeof nbf === 'number' && seconds >= nbf)) return undefined
     return { user: username, revision }
   }
+}
+
+/** Public format: the claims of a token, with etcd's names. */
+interface JwtClaimsJson {
+  exp: number
+  revision: number
+  username: string
 }
 
 function object(part: string): Record<string, unknown> | undefined {

@@ -63,8 +63,96 @@ export interface Heard {
 /** Raised when older readers would get something wrong. */
 const format = 1
 
-export const encodeBegin = (begin: Begin): Buffer =>
-  Buffer.from(JSON.stringify({ format, ...begin }))
+/** Persisted format: the JSON in the first frame of a `.changes` file. */
+interface StoredSegmentHeader {
+  readonly format: number
+  readonly history: string
+  readonly cluster: string
+  readonly after: number
+  readonly slack?: number | undefined
+  readonly heard?: StoredRevisionSample | undefined
+  readonly snapshot?: StoredSnapshotInfo | undefined
+  readonly previous?: StoredPreviousSegment | undefined
+}
+
+/** Persisted format: the field `heard` of StoredSegmentHeader. */
+interface StoredRevisionSample {
+  readonly time: number
+  readonly revision: number
+  readonly compacted: number
+}
+
+/** Persisted format: the field `snapshot` of StoredSegmentHeader. */
+interface StoredSnapshotInfo {
+  readonly file: string
+  readonly size: number
+  readonly time: number
+  readonly revision: number
+  readonly compacted: number
+  readonly auth: StoredAuthState
+}
+
+/** Persisted format: the field `auth` of StoredSnapshotInfo. */
+interface StoredAuthState {
+  readonly isEnabled: boolean
+  readonly revision: number
+}
+
+/** Persisted format: the field `previous` of StoredSegmentHeader. */
+interface StoredPreviousSegment {
+  readonly file: string
+  readonly size: number
+  readonly last: number
+}
+
+export const encodeBegin = (begin: Begin): Buffer => Buffer.from(JSON.stringify(toStored(begin)))
+
+function toStored(header: Begin): StoredSegmentHeader {
+  const { heard, snapshot, previous } = header
+  return {
+    format,
+    history: header.history,
+    cluster: header.cluster,
+    after: header.after,
+    slack: header.slack,
+    heard: heard && { time: heard.time, revision: heard.revision, compacted: heard.compacted },
+    snapshot: snapshot && {
+      file: snapshot.file,
+      size: snapshot.size,
+      time: snapshot.time,
+      revision: snapshot.revision,
+      compacted: snapshot.compacted,
+      auth: { isEnabled: snapshot.auth.isEnabled, revision: snapshot.auth.revision },
+    },
+    previous: previous && { file: previous.file, size: previous.size, last: previous.last },
+  }
+}
+
+function fromStored(stored: StoredSegmentHeader): Begin {
+  // Optional fields are assigned, not spread, so that the compiler checks their names.
+  const header: { -readonly [Name in keyof Begin]: Begin[Name] } = {
+    history: stored.history,
+    cluster: stored.cluster,
+    after: stored.after,
+  }
+  const { slack, heard, snapshot, previous } = stored
+  if (slack !== undefined) header.slack = slack
+  if (heard) {
+    header.heard = { time: heard.time, revision: heard.revision, compacted: heard.compacted }
+  }
+  if (snapshot) {
+    header.snapshot = {
+      file: snapshot.file,
+      size: snapshot.size,
+      time: snapshot.time,
+      revision: snapshot.revision,
+      compacted: snapshot.compacted,
+      auth: { isEnabled: snapshot.auth.isEnabled, revision: snapshot.auth.revision },
+    }
+  }
+  if (previous) header.previous = { file: previous.file, size: previous.size, last: previous.last }
+  return header
+}
 
 /** A file of a later format. */
 export class NewerFormatError extends Error {
@@ -79,7 +167,7 @@ export function decodeBegin(content: Buffer, file: string): Begin {
       `${file} has format ${fields.format}: it was written by a newer tsctl, which has to read it`,
     )
   }
-  if (fields.format === format && isBegin(fields)) return fields
+  if (fields.format === format && isStoredHeader(fields)) return fromStored(fields)
   const expected = 'the beginning of a file of changes'
   throw new CorruptionError('backup', { file, offset: 0, expected, found: 'something else' })
 }
@@ -89,7 +177,7 @@ type Fields = Readonly<Record<string, unknown>>
 const isObject = (value: unknown): value is Fields => typeof value === 'object' && value !== null
 
 /** The checksum says that the text is as it was written; this, that one of ours wrote it. */
-const isBegin = (fields: Fields): fields is Fields & Begin =>
+const isStoredHeader = (fields: Fields): fields is Fields & StoredSegmentHeader =>
   typeof fields.history === 'string' &&
   typeof fields.cluster === 'string' &&
   Number.isSafeInteger(fields.after)

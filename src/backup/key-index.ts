@@ -32,7 +32,8 @@ const endSize = frameHeadSize + 8
 /** Raised when older readers would get something wrong. They do without the index. */
 const format = 1
 
-interface Directory {
+/** Persisted format: the JSON in the directory frame of a `.keys` file. */
+interface StoredIndexDirectory {
   readonly format: number
   /** Of the file that it is about. */
   readonly size: number
@@ -156,7 +157,7 @@ async function tablesIn(
   const end = await readFrame(handle, { file, from: to, to: to + endSize, kind: frameKind.end })
   const from = Number(end.readBigInt64LE())
   const content = await readFrame(handle, { file, from, to, kind: frameKind.directory })
-  const directory: Directory = JSON.parse(content.toString())
+  const directory: StoredIndexDirectory = JSON.parse(content.toString())
   if (directory.format !== format || directory.size !== size) return undefined
   const starts = [...directory.tables.flat().map(([start]) => start), from]
   let next = 1
@@ -213,7 +214,7 @@ async function fill(
     tables.at(-1)?.push([file.size, first.toString('latin1')])
     await file.append(encodeFrame(frameKind.keys, 0, [content]))
   }
-  const directory: Directory = { format, size: finished.size, tableRecords, tables }
+  const directory: StoredIndexDirectory = { format, size: finished.size, tableRecords, tables }
   const end = Buffer.alloc(8)
   end.writeBigInt64LE(BigInt(file.size))
   await file.append([

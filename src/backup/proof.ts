@@ -13,6 +13,14 @@ export interface Proof {
   readonly snapshot: string
 }
 
+/** Persisted format: the contents of a `verified-*.json` file. */
+interface StoredVerification {
+  readonly time: number
+  readonly history: string
+  readonly revision: number
+  readonly snapshot: string
+}
+
 const pattern = /^verified-\d{8}T\d{6}Z\.json$/
 
 const isProof = (name: string): boolean => pattern.test(name)
@@ -29,8 +37,13 @@ export async function proofIn(store: Store): Promise<Proof | undefined> {
 
 function proofOf(text: string): Proof | undefined {
   try {
-    const { time, history, revision, snapshot } = JSON.parse(text)
-    return { time: Number(time), history, revision: Number(revision), snapshot }
+    const stored: StoredVerification = JSON.parse(text)
+    return {
+      time: Number(stored.time),
+      history: stored.history,
+      revision: Number(stored.revision),
+      snapshot: stored.snapshot,
+    }
   } catch {
     return undefined
   }
@@ -41,9 +54,15 @@ export async function writeProof(store: Store, proof: Proof): Promise<void> {
   const stamp = new Date(proof.time).toISOString().replace(/[-:]|\.\d+/g, '')
   const name = `verified-${stamp}.json`
   if (before.includes(name)) return
+  const stored: StoredVerification = {
+    time: proof.time,
+    history: proof.history,
+    revision: proof.revision,
+    snapshot: proof.snapshot,
+  }
   const file = await store.create(name)
   try {
-    await file.append([Buffer.from(`${JSON.stringify(proof)}\n`)])
+    await file.append([Buffer.from(`${JSON.stringify(stored)}\n`)])
     await file.sync()
   } finally {
     await file.close()

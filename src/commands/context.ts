@@ -37,7 +37,15 @@ const ownWords = <Flags>(command: Declaration<Flags>) =>
     .option('--password-command <command>', 'command that prints the password of the user')
     .option('--backup <folder>', 'backup that follows this cluster: --from @20m reads it')
 
-function ownFields({ readOnly, protect, passwordCommand, backup }: OwnFlags): Fields {
+/** Persisted format: the fields of a saved context that are not global flags. */
+type StoredContextFields = {
+  readonly readOnly?: string | undefined
+  readonly protect?: readonly string[] | undefined
+  readonly passwordCommand?: string | undefined
+  readonly backup?: string | undefined
+}
+
+function ownFields({ readOnly, protect, passwordCommand, backup }: OwnFlags): StoredContextFields {
   return {
     ...(readOnly !== undefined && { readOnly: readOnly ? 'true' : undefined }),
     ...(protect !== undefined && { protect: protect.length > 0 ? protect : undefined }),
@@ -214,7 +222,7 @@ export const contextCommand = defineGroup({
   set: subcommand('Stores a cluster under a name, or changes it', {
     words: (command) => ownWords(command.argument('<name>')),
     options(flags, args, line) {
-      const fields = { ...flagFields(line), ...ownFields(flags) }
+      const fields: Fields = { ...flagFields(line), ...ownFields(flags) }
       return { name: newName(args), fields }
     },
     async run(ctx, { name, fields }) {

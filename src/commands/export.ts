@@ -6,7 +6,12 @@ import { bytes, defineCommand, UsageError } from '../command-line/context.js'
 import { fromHelp, separatorOf, sourceWord, withSource } from '../command-line/sources.js'
 import { localPath, ValueError } from '../command-line/values.js'
 import type { KeyRange } from '../connection/key-range.js'
-import { type ExportHeader, type ExportRow, exportVersion } from '../keyspace/export-file.js'
+import {
+  exportVersion,
+  type StoredExportEnd,
+  type StoredExportHeader,
+  type StoredExportRow,
+} from '../keyspace/export-file.js'
 import { type LeaseTtls, learnTtls } from '../keyspace/lease-ttls.js'
 import { knownPart, rangesOf } from '../keyspace/level.js'
 import type { Source } from '../keyspace/source.js'
@@ -70,8 +75,14 @@ export const exportCommand = defineCommand({
       // First, because a user who may read these keys alone can ask nothing else for the revision.
       const count = (await source.counts(ranges)).reduce((sum, one) => sum + one, 0)
       const revision = await source.revision()
-      const origin = { tsctlExport: exportVersion, from: source.name, ...level }
-      const header = { ...origin, revision, count }
+      const header: StoredExportHeader = {
+        tsctlExport: exportVersion,
+        from: source.name,
+        prefix: level.prefix,
+        separator: level.separator,
+        revision,
+        count,
+      }
       const rows = rowsOf(source, ranges)
       if ('folder' in to) {
         const { exportToFolder } = await import('./export/folder.js')
@@ -99,21 +110,21 @@ function formatOf(text: string): ExportFormat {
 }
 
 interface Layout {
-  header(header: ExportHeader): string
-  row(row: ExportRow): string
+  header(header: StoredExportHeader): string
+  row(row: StoredExportRow): string
   end(count: number): string
 }
 
 async function* rowsOf(
   source: Source,
   ranges: readonly KeyRange[],
-): AsyncGenerator<readonly ExportRow[], void, undefined> {
+): AsyncGenerator<readonly StoredExportRow[], void, undefined> {
   const ttls: LeaseTtls = new Map()
   for (const range of ranges) {
     for await (const pairs of source.pairs(range, { detail: 'values' })) {
       const leases = pairs.map(({ lease }) => lease)
       await learnTtls(ttls, leases, (lease) => source.ttlOf(lease))
-      yield pairs.map(({ key, value }, at) => {
+      yield pairs.map(({ key, value }, at): StoredExportRow => {
         const id = leases[at] ?? 0n
         const lease = id === 0n ? undefined : BigInt.asUintN(64, id).toString(16)
         return { key, value, lease, ttl: ttls.get(id) }
@@ -128,14 +139,14 @@ const layouts: Readonly<Record<Exclude<ExportFormat, 'env'>, () => Promise<Layou
   jsonl: async () => ({
     header: (header) => line({ ...header }),
     row: (row) => line({ ...row }),
-    end: (end) => line({ end }),
+    end: (end) => line({ end } satisfies StoredExportEnd),
   }),
   async yaml() {
     const { yamlText } = await import('../output/yaml.js')
     return {
       header: (header) => `${yamlText({ ...header })}keys:\n`,
       row: (row) => yamlText([{ ...row }]),
-      end: (end) => yamlText({ end }),
+      end: (end) => yamlText({ end } satisfies StoredExportEnd),
     }
   },
 }

@@ -18,7 +18,8 @@ import { beginning, type LineStart, linesFrom, type Text } from './text-lines.js
 /** Of the format; a file with a higher one was written by a newer version. */
 export const exportVersion = 1
 
-export interface ExportHeader {
+/** Persisted format: the first line of an export. */
+export interface StoredExportHeader {
   tsctlExport: number
   from: string
   /** As it was named; every key is it or is below it. */
@@ -29,12 +30,26 @@ export interface ExportHeader {
   count: number
 }
 
-export interface ExportRow {
+/** Persisted format: the line of one key in an export. */
+export interface StoredExportRow {
   key: Uint8Array
   value: Uint8Array
   lease: string | undefined
   /** Seconds that the lease was granted for. */
   ttl: number | undefined
+}
+
+/** Persisted format: in an exported folder's list, a key with a lease or a final line feed. */
+export interface StoredExportListEntry {
+  key: Uint8Array
+  lease: string | undefined
+  ttl: number | undefined
+  endsLine: true | undefined
+}
+
+/** Persisted format: the last line of an export, with the number of keys. */
+export interface StoredExportEnd {
+  end: number
 }
 
 export type Fields = Readonly<Record<string, unknown>>

@@ -46,6 +46,11 @@ interface Whereabouts {
   readonly endpoints: readonly string[]
 }
 
+/** Persisted format: the last line of an undo file. */
+interface StoredUndoTrailer {
+  readonly endpoints: readonly string[]
+}
+
 /** The same port, however it is written. */
 const bareEndpoint = (endpoint: string): string =>
   endpoint.replace(/^https?:\/\//, '').replace(/^localhost(?=:|$)/, '127.0.0.1')
@@ -107,7 +112,8 @@ export class PastWriter {
   async finish({ clusterId, endpoints }: Whereabouts, { first, last }: Revisions): Promise<void> {
     const { files, folder, wallMs } = this.#place
     await this.#writing
-    const end = `${JSON.stringify({ endpoints: endpoints.map(bareEndpoint) })}\n`
+    const trailer: StoredUndoTrailer = { endpoints: endpoints.map(bareEndpoint) }
+    const end = `${JSON.stringify(trailer)}\n`
     await this.#handle?.write([Buffer.from(end)], this.#size)
     await this.#handle?.close()
     this.#handle = undefined
@@ -130,7 +136,10 @@ export class PastWriter {
   }
 }
 
-/** Put together as text: objects for JSON.stringify() took a tenth of the time of a large plan. */
+/**
+ * Persisted format: the line of one key in an undo file. It is built as text, because objects for
+ * JSON.stringify() took a tenth of the time of a large plan.
+ */
 function lineOf({ key, before, isDeleted }: PastKey, revision: number): string {
   const { value, lease = 0n } = before ?? {}
   const deleted = isDeleted ? ',"isDeleted":true' : ''

@@ -25,6 +25,7 @@ export function answerSheet(result: Result, settings: PairSettings): Sheet {
   }
 }
 
+/** Public format: the keys of the object literals in this table are the printed column names. */
 const answers: {
   [K in AnswerKind]: (result: ResultOf<K>, settings: PairSettings) => Fields
 } = {

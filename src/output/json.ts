@@ -39,6 +39,23 @@ type StructKind =
   | ('endpointHealth' | 'endpointStatus' | 'endpointHashKv')
   | ('snapshotStatus' | 'snapshotHashKv' | 'snapshotVerify')
 
+/** Public format: the output of `snapshot status -w json`. */
+interface SnapshotStatusJson {
+  hash: number
+  revision: number
+  totalKey: number
+  totalSize: number
+  version: string | undefined
+}
+
+/** Public format: the output of `snapshot hashkv -w json`. */
+interface SnapshotHashKvJson {
+  hash: number
+  hashRevision: number
+  compactRevision: number
+}
+
+/** Public format: the keys of the object literals in this table are printed as they are. */
 const structs: { [K in StructKind]: (result: ResultOf<K>) => string } = {
   watch: ({ response: { header, events, ...rest } }) =>
     object(
@@ -72,9 +89,9 @@ const structs: { [K in StructKind]: (result: ResultOf<K>) => string } = {
   endpointStatus: ({ rows }) => answers(rows, 'Status'),
   endpointHashKv: ({ rows }) => answers(rows, 'HashKV'),
   snapshotStatus: ({ status: { hash, revision, totalKey, totalSize, version } }) =>
-    JSON.stringify({ hash, revision, totalKey, totalSize, version }),
+    JSON.stringify({ hash, revision, totalKey, totalSize, version } satisfies SnapshotStatusJson),
   snapshotHashKv: ({ hash: { hash, hashRevision, compactRevision } }) =>
-    JSON.stringify({ hash, hashRevision, compactRevision }),
+    JSON.stringify({ hash, hashRevision, compactRevision } satisfies SnapshotHashKvJson),
   snapshotVerify: ({ report: { digest, findings, findingCount } }) => {
     const texts = findings.map(({ offset, what }) =>
       object(...whole({ offset, what: jsonString(what) })),

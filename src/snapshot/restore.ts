@@ -100,7 +100,7 @@ export async function restoreSnapshot(
     members,
   }
   const { log = silentLog } = parts
-  log.info('restoring snapshot', { path: file, ...place })
+  log.info('restoring snapshot', logFields(file, place))
   const sound = checkDigest(source, options, parts)
   try {
     await together(sound, write(file, restored, place, { ...options, sound }, parts))
@@ -121,7 +121,7 @@ export async function restoreSnapshot(
       'added-peer-peer-urls': peerUrls,
     })
   }
-  log.info('restored snapshot', { path: file, ...place })
+  log.info('restored snapshot', logFields(file, place))
   return restored
 }
 
@@ -153,6 +153,23 @@ async function freePlace(options: RestoreOptions, files: Files): Promise<Restore
   const snapDir = path.join(dataDir, 'member', 'snap')
   return { dataDir, snapDir, walDir, hadDataDir: names !== undefined }
 }
+
+/** Public format: the fields of the log lines about a restore. */
+type RestoreLogJson = {
+  path: string
+  dataDir: string
+  snapDir: string
+  walDir: string
+  hadDataDir: boolean
+}
+
+const logFields = (file: string, paths: RestorePaths): RestoreLogJson => ({
+  path: file,
+  dataDir: paths.dataDir,
+  snapDir: paths.snapDir,
+  walDir: paths.walDir,
+  hadDataDir: paths.hadDataDir,
+})
 
 /** Undefined when there is no such directory. */
 async function namesIn(dir: string, files: Files): Promise<string[] | undefined> {

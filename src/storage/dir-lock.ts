@@ -117,7 +117,7 @@ function parseLocks(text: string): Map<bigint, string> {
 // Where there is no /proc, only the process number is looked at.
 
 export interface LockOwner {
-  /** One line that no other process has, now or later. */
+  /** Persisted format: the lock file's only line, `PID START_TIME BOOT_ID`, unique to a process. */
   identity: string
   /** Waits for a process that is dying. */
   isAlive(identity: string): Promise<boolean>

@@ -91,9 +91,15 @@ export interface DowngradeRecord {
   targetVersion: string
 }
 
-/** `{"target-version":"3.6.0","enabled":true}`, fields in this order. */
+/** Persisted format: `{"target-version":"3.6.0","enabled":true}`, fields in this order. */
+interface StoredDowngrade {
+  'target-version': string
+  enabled: boolean
+}
+
 export function encodeDowngrade({ enabled, targetVersion }: DowngradeRecord): Buffer {
-  return Buffer.from(JSON.stringify({ 'target-version': targetVersion, enabled }))
+  const stored: StoredDowngrade = { 'target-version': targetVersion, enabled }
+  return Buffer.from(JSON.stringify(stored))
 }
 
 /** Undefined for what is none. */
@@ -218,7 +224,7 @@ export function parseMemberHex(text: string): bigint | undefined {
   return /^(0|[1-9a-f][0-9a-f]{0,15})$/.test(text) ? BigInt(`0x${text}`) : undefined
 }
 
-/** The member as JSON text, fields in Go's order; `promote` marks a learner's promotion. */
+/** Persisted format: a member as JSON in Go's field order. `promote` marks a promotion. */
 export function encodeMember(member: MemberRecord, options?: { promote: boolean }): string {
   const fields = [`"id":${member.id}`, `"peerURLs":${stringList(member.peerUrls)}`]
   if (member.isLearner) fields.push('"isLearner":true')

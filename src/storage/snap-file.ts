@@ -214,15 +214,28 @@ function treeText({ members, removed, version }: SnapTree, index: number): strin
   return `{"Root":${root},"CurrentIndex":${index},"CurrentVersion":2}`
 }
 
+/** Persisted format: the `raftAttributes` of a member in etcd's v2 store. */
+interface StoredRaftAttributes {
+  peerURLs: readonly string[]
+  isLearner: true | undefined
+}
+
+/** Persisted format: the `attributes` of a member in etcd's v2 store. Empty fields are omitted. */
+interface StoredMemberAttributes {
+  name: string | undefined
+  clientURLs: readonly string[] | undefined
+}
+
 function memberNode({ peerUrls, isLearner, attributes }: SnapMember): Node {
-  const raft = JSON.stringify({ peerURLs: peerUrls, ...(isLearner && { isLearner }) })
+  const stored: StoredRaftAttributes = { peerURLs: peerUrls, isLearner: isLearner || undefined }
+  const raft = JSON.stringify(stored)
   const children: Child[] = [['raftAttributes', (at) => fileNode(at, raft)]]
   if (attributes !== undefined) {
     const { name, clientUrls } = attributes
     const value = JSON.stringify({
-      ...(name !== '' && { name }),
-      ...(clientUrls.length > 0 && { clientURLs: clientUrls }),
-    })
+      name: name === '' ? undefined : name,
+      clientURLs: clientUrls.length === 0 ? undefined : clientUrls,
+    } satisfies StoredMemberAttributes)
     children.push(['attributes', (at) => fileNode(at, value)])
   }
   return (at) => dirNode(at, children)

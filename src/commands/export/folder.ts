@@ -6,7 +6,12 @@
 import path from 'node:path'
 import { type CommandContext, CommandError } from '../../command-line/context.js'
 import { startProgressLine } from '../../command-line/progress-line.js'
-import type { ExportHeader, ExportRow } from '../../keyspace/export-file.js'
+import type {
+  StoredExportEnd,
+  StoredExportHeader,
+  StoredExportListEntry,
+  StoredExportRow,
+} from '../../keyspace/export-file.js'
 import {
   distinctName,
   fileNames,
@@ -22,8 +27,8 @@ import { jsonText, type Value } from '../../output/value.js'
 export interface FolderExport {
   folder: string
   level: Level
-  header: ExportHeader
-  rows: AsyncIterable<readonly ExportRow[]>
+  header: StoredExportHeader
+  rows: AsyncIterable<readonly StoredExportRow[]>
 }
 
 export async function exportToFolder(ctx: CommandContext, work: FolderExport): Promise<void> {
@@ -47,11 +52,12 @@ export async function exportToFolder(ctx: CommandContext, work: FolderExport): P
         await tree.add(fileNames(belowLevel(row, work.level), work.level.separator), row.value)
         const { key, lease, ttl } = row
         const endsLine = row.value.at(-1) === 0x0a || undefined
-        if (lease !== undefined || endsLine) list.push(textOf({ key, lease, ttl, endsLine }))
+        const entry: StoredExportListEntry = { key, lease, ttl, endsLine }
+        if (lease !== undefined || endsLine) list.push(textOf({ ...entry }))
         count++
       }
     }
-    list.push(textOf({ end: count }))
+    list.push(textOf({ end: count } satisfies StoredExportEnd))
     await writeFile(files, path.join(made, listName), Buffer.from(list.join('')))
     await replace(files, { made, folder })
   } catch (error) {
@@ -66,7 +72,7 @@ export async function exportToFolder(ctx: CommandContext, work: FolderExport): P
 const textOf = (value: Value): string => `${jsonText(value)}\n`
 
 /** Undefined: the key that is named like the level. */
-function belowLevel({ key }: ExportRow, level: Level): Buffer | undefined {
+function belowLevel({ key }: StoredExportRow, level: Level): Buffer | undefined {
   const start = basis(level)
   return key.length < start.length ? undefined : Buffer.from(key).subarray(start.length)
 }

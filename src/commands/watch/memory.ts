@@ -299,6 +299,7 @@ async function readState(ctx: CommandContext, file: string): Promise<Handled | u
   })
 }
 
+/** Persisted format: the contents of a `--state` file, which readState() describes. */
 function stateText({ revision, more, list }: Handled): string {
   if (list?.after !== undefined) return `${revision}/${list.since}/${list.after.toString('base64')}`
   return more > 0 ? `${revision}+${more}` : String(revision)

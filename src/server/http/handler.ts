@@ -181,12 +181,19 @@ const stateNames = {
   preCandidate: 'StatePreCandidate',
 } as const
 
+/** Public format: one member in `raft.status.progress` of /debug/vars. */
+interface ProgressJson {
+  match: number
+  next: number
+  state: string
+}
+
 /** The variables of /debug/vars: raft's own view of itself, for a person who looks. */
 function debugVars({ node, config }: ServiceParts): string {
   const { id, term, vote, commit, leader, role, leadTransferee, progress } = node.status()
   const followers = [...progress].map(([member, { match, next, state }]) => [
     memberHex(member),
-    { match, next, state: String(state) },
+    { match, next, state: String(state) } satisfies ProgressJson,
   ])
   const vars = {
     cmdline: ['tsctl', 'server', `--name=${config.name}`],

@@ -9,7 +9,7 @@
 import type { Clock, Timer } from '../../platform/clock.js'
 import type { Log } from '../../platform/log.js'
 import type { DowngradeRecord, MemberRecord } from '../../storage/schema.js'
-import type { PeerVersion } from '../peer/transport.js'
+import type { VersionJson } from '../peer/transport.js'
 
 /** As etcd: how often the leader looks. */
 const checkIntervalMs = 4_000
@@ -27,7 +27,7 @@ interface VersionMonitorParts {
   /** Undefined: there never was one. */
   downgrade(): DowngradeRecord | undefined
   /** Undefined when the member does not answer; for this member its own. */
-  ask(member: MemberRecord): Promise<PeerVersion | undefined>
+  ask(member: MemberRecord): Promise<VersionJson | undefined>
   propose(version: string): Promise<unknown>
 }
 

@@ -6,7 +6,7 @@ import type { MemberRecord } from '../../storage/schema.js'
 import { ConfigError, firstMembers, type ServerConfig } from '../config.js'
 import { type AskOptions, askVersion, getMembers, isDowngradeEnabled } from '../peer/client.js'
 import type { PeerTlsSource } from '../peer/peer-url.js'
-import type { PeerVersion } from '../peer/transport.js'
+import type { VersionJson } from '../peer/transport.js'
 import { compareVersions } from './cluster-version.js'
 import { pastLost, pastOf } from './first-start.js'
 
@@ -114,7 +114,7 @@ async function checkVersions(others: readonly MemberRecord[], options: AskOption
   const known = answers.filter((answer) => answer !== undefined)
   const oldest = isDowngrading ? nextMinor(clusterVersion) : oldestClusterVersion
   const newest = isDowngrading ? oldest : clusterVersion
-  const fits = ({ etcdcluster: version }: PeerVersion) =>
+  const fits = ({ etcdcluster: version }: VersionJson) =>
     version === 'not_decided' ||
     (compareVersions(version, oldest) >= 0 && compareVersions(version, newest) <= 0)
   if (known.length === 0 || !known.every(fits)) {

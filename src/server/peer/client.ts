@@ -10,7 +10,7 @@ import { headerName, isOfOther, otherCluster, parseId } from './identity.js'
 import { promotePath, promotionErrors } from './member-routes.js'
 import type { PeerTlsSource } from './peer-url.js'
 import { type Answer, exchange } from './post.js'
-import type { LeaseTtl, PeerHashKv, PeerVersion } from './transport.js'
+import type { LeaseTtl, PeerHashKv, VersionJson } from './transport.js'
 
 export interface AskOptions {
   timeoutMs: number
@@ -52,7 +52,7 @@ export async function getMembers(
   throw new Error(`no member answered: ${errors.join('; ')}`)
 }
 
-export async function getVersion(url: string, options: AskOptions): Promise<PeerVersion> {
+export async function getVersion(url: string, options: AskOptions): Promise<VersionJson> {
   const { body } = success(await ask(url, { method: 'GET', path: '/version' }, options))
   const fields = object(body)
   const text = (name: string) => {
@@ -141,7 +141,7 @@ export async function askVersion(
   urls: readonly string[],
   timeoutMs: number,
   options: Partial<AskOptions> = {},
-): Promise<PeerVersion | undefined> {
+): Promise<VersionJson | undefined> {
   for (const url of urls) {
     try {
       return await getVersion(url, { ...options, timeoutMs })

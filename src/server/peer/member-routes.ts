@@ -126,13 +126,22 @@ const serveHashKv: Serve = async ({ handlers, clock, clusterId }, request, respo
   }
 }
 
-/** Zeros are left out, as Go leaves them out. */
-function hashJson({ revision, ...hashes }: PeerHashKv): string {
-  const { hash, compactRevision, hashRevision } = hashes
-  const header = { ...(revision === 0 ? {} : { revision }) }
-  const fields = { hash, compact_revision: compactRevision, hash_revision: hashRevision }
-  const present = Object.entries(fields).filter(([, value]) => value !== 0)
-  return JSON.stringify({ header, ...Object.fromEntries(present) })
+/** Public format: the response to a peer's hash request. Zeros are omitted, as in Go. */
+interface HashKvJson {
+  header: { revision: number | undefined }
+  hash: number | undefined
+  compact_revision: number | undefined
+  hash_revision: number | undefined
+}
+
+function hashJson(result: PeerHashKv): string {
+  const json: HashKvJson = {
+    header: { revision: result.revision || undefined },
+    hash: result.hash || undefined,
+    compact_revision: result.compactRevision || undefined,
+    hash_revision: result.hashRevision || undefined,
+  }
+  return JSON.stringify(json)
 }
 
 const serveRenewal: Serve = async ({ handlers, clock }, request, response) => {

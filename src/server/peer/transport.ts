@@ -31,7 +31,8 @@ export interface SnapshotBody {
   chunks(): AsyncIterable<Buffer>
 }
 
-export interface PeerVersion {
+/** Public format: the body of `GET /version`, on the client port and on the peer port. */
+export interface VersionJson {
   etcdserver: string
   /** `not_decided` before the cluster has a version. */
   etcdcluster: string
@@ -65,7 +66,7 @@ export interface PeerHandlers {
   /** Saves the database that follows a MsgSnap; the transport steps the message afterwards. */
   receiveSnapshot(message: Message, body: AsyncIterable<Buffer>): Promise<void>
   members(): readonly MemberRecord[]
-  version(): PeerVersion
+  version(): VersionJson
   /** The cluster is to go one minor version down: what a member asks that wants to join. */
   isDowngradeEnabled(): boolean
   /** @throws EtcdError as MemberPromote does */
