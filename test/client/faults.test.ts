@@ -11,7 +11,7 @@ import { promisify } from 'node:util'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { Etcd, TimeoutError } from '../../src/client/client.js'
 import { seededRandom, startCuttingProxy } from '../support/cutting-proxy.js'
-import { isEtcdInstalled } from '../support/real-etcd.js'
+import { describeWithEtcd } from '../support/real-etcd.js'
 import { onBothServers, untilQueued } from './on-both-servers.js'
 
 onBothServers((on) => {
@@ -86,7 +86,7 @@ onBothServers((on) => {
     expect(seen.toSorted()).toEqual(keys)
   })
 
-  describe.skipIf(!isEtcdInstalled)('beside programs in Go', () => {
+  describeWithEtcd('beside programs in Go', () => {
     test('twenty contenders, half of them etcdctl, hold one lock one after the other', async () => {
       const [held, log] = [path.join(dir, 'held'), path.join(dir, 'log')]
       // A folder can be made once: whoever finds it there has met another holder.

@@ -6,7 +6,7 @@ import { liveRun } from '../command-line/live-run.js'
 import { failing, lastLine, run } from '../command-line/run.js'
 import { etcdctl } from '../conformance/tools.js'
 import { startEmbedded } from '../support/embedded.js'
-import { describeWithEtcd, isEtcdInstalled, startRealEtcd } from '../support/real-etcd.js'
+import { describeWithEtcd, startRealEtcd } from '../support/real-etcd.js'
 import { queueKeys, untilQueued } from './queue-keys.js'
 
 test.each([
@@ -129,7 +129,7 @@ function electionTests(serve: () => Promise<Served>): void {
     expect([await leader.code, await listener.code]).toEqual([0, 0])
   })
 
-  describe.skipIf(!isEtcdInstalled)('with etcdctl', () => {
+  describeWithEtcd('with etcdctl', () => {
     const etcdctlEnv = () => ({ ETCDCTL_ENDPOINTS: server.endpoint })
 
     test('etcdctl waits until we resign, and hears of us', async () => {

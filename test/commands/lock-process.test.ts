@@ -10,7 +10,7 @@ import { run } from '../command-line/run.js'
 import { etcdctl } from '../conformance/tools.js'
 import { startEmbedded } from '../support/embedded.js'
 import { programWords } from '../support/program.js'
-import { describeWithEtcd, isEtcdInstalled, startRealEtcd } from '../support/real-etcd.js'
+import { describeWithEtcd, etcdSkipReason, skipsEtcd, startRealEtcd } from '../support/real-etcd.js'
 
 const [program = '', ...first] = programWords()
 
@@ -73,19 +73,24 @@ function processTests(serve: () => Promise<Served>): void {
     expect(left.stdout.toString()).toBe('')
   })
 
-  test('the lock of a holder that is killed passes on after its TTL', async () => {
-    await using server = await serve()
-    const ttlSeconds = 2
-    const holder = start(['lock', 'n', `--ttl=${ttlSeconds}`], server.endpoint)
-    await holder.firstLine
-    holder.child.kill('SIGKILL')
-    await holder.ended
-    const env = { ETCDCTL_ENDPOINTS: server.endpoint, PATH: process.env.PATH ?? '' }
-    const words = ['lock', 'n', 'true']
-    const next = [run(words, { env, connection: 'real' })]
-    const theirs = isEtcdInstalled ? [etcdctl.run(words, env)] : []
-    for (const { code } of await Promise.all([...next, ...theirs])) expect(code).toBe(0)
-  })
+  const waiters = ['tsctl', 'etcdctl']
+  test.for(waiters)(
+    'the lock of a killed holder passes to %s after its TTL',
+    async (waiter, { skip }) => {
+      skip(waiter === 'etcdctl' && skipsEtcd, etcdSkipReason)
+      await using server = await serve()
+      const ttlSeconds = 2
+      const holder = start(['lock', 'n', `--ttl=${ttlSeconds}`], server.endpoint)
+      await holder.firstLine
+      holder.child.kill('SIGKILL')
+      await holder.ended
+      const env = { ETCDCTL_ENDPOINTS: server.endpoint, PATH: process.env.PATH ?? '' }
+      const words = ['lock', 'n', 'true']
+      const next =
+        waiter === 'tsctl' ? run(words, { env, connection: 'real' }) : etcdctl.run(words, env)
+      expect((await next).code).toBe(0)
+    },
+  )
 }
 
 describe('lock as a process, on the bundled server', () =>

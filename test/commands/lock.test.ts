@@ -12,7 +12,7 @@ import { etcdctl } from '../conformance/tools.js'
 import { eventually } from '../support/cluster.js'
 import { startCuttingProxy } from '../support/cutting-proxy.js'
 import { startEmbedded } from '../support/embedded.js'
-import { describeWithEtcd, isEtcdInstalled, startRealEtcd } from '../support/real-etcd.js'
+import { describeWithEtcd, startRealEtcd } from '../support/real-etcd.js'
 import { queueKeys, untilQueued } from './queue-keys.js'
 
 test.each([
@@ -314,7 +314,7 @@ function lockTests(serve: () => Promise<Served>): void {
     expect(isAlive(pid)).toBe(false)
   })
 
-  describe.skipIf(!isEtcdInstalled)('with etcdctl', () => {
+  describeWithEtcd('with etcdctl', () => {
     const etcdctlEnv = () => ({ ETCDCTL_ENDPOINTS: server.endpoint })
 
     test('etcdctl waits for us', async () => {

@@ -5,7 +5,7 @@ import { generateKeyPairSync } from 'node:crypto'
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
-import { describe, expect, test } from 'vitest'
+import { beforeEach, describe, expect, test } from 'vitest'
 import { Permission_Type as Type } from '../../src/api/gen/auth.js'
 import { type Fields, type Method, TokenClient } from '../server/token-client.js'
 import {
@@ -15,13 +15,13 @@ import {
   type Program,
   startProcessCluster,
 } from '../support/cluster.js'
-import { isEtcdInstalled } from '../support/real-etcd.js'
+import { etcdSkipReason, skipsEtcd } from '../support/real-etcd.js'
 
 const flags = [
   ...['--heartbeat-interval=50', '--election-timeout=1000', '--bcrypt-cost=4'],
   '--strict-reconfig-check=false', // else a learner has to wait for five seconds
 ]
-const programs: Program[] = isEtcdInstalled ? ['tsctl', 'etcd'] : ['tsctl']
+const programs: Program[] = ['tsctl', 'etcd']
 
 const invalidToken = 'Unauthenticated: etcdserver: invalid auth token'
 const denied = 'PermissionDenied: etcdserver: permission denied'
@@ -137,6 +137,8 @@ type Three = readonly [ClusterMember, ClusterMember, ClusterMember]
 const all = <T>(outcome: T): T[] => [outcome, outcome, outcome]
 
 describe.concurrent.each(programs)('users of three members of %s', (program) => {
+  beforeEach(({ skip }) => skip(program === 'etcd' && skipsEtcd, etcdSkipReason))
+
   test('have tokens that are good at all, until a member starts again', async () => {
     await using cluster = await startThree(program)
     await using users = new Users(cluster)

@@ -17,7 +17,7 @@ import {
 } from '../support/cluster.js'
 import { put, valueAt } from '../support/cluster-calls.js'
 import { type Machines, startMachines, whyNoMachines } from '../support/network-namespaces.js'
-import { isEtcdInstalled } from '../support/real-etcd.js'
+import { etcdSkipReason, skipsEtcd } from '../support/real-etcd.js'
 
 const flags = ['--heartbeat-interval=50', '--election-timeout=500']
 const reason = whyNoMachines()
@@ -68,41 +68,39 @@ const key = Buffer.from('k')
 
 const title = reason === undefined ? 'a partition' : `a partition (skipped: ${reason})`
 describe.skipIf(reason !== undefined).concurrent(title, () => {
-  test.each<Program>(isEtcdInstalled ? ['tsctl', 'etcd'] : ['tsctl'])(
-    'of members of %s',
-    async (program) => {
-      const dir = await mkdtemp(path.join(tmpdir(), 'partition-'))
-      using machines = startMachines(3)
-      try {
-        await using cluster = await startOn(machines, program, dir)
-        const leader = await leaderOf(cluster.members)
-        await put(leader, 'k', 'before')
-        const rest = cluster.members.filter((member) => member !== leader)
-        machines.pull(cluster.members.indexOf(leader))
-        const early = refusals(leader, ['Put', 'Range'])
-        await untilServed(rest[0] as ClusterMember)
-        expect(rest).toContain(await leaderOf(rest))
-        for (const member of rest) expect(await valueAt(member, 'k')).toBe('majority')
+  test.for<Program>(['tsctl', 'etcd'])('of members of %s', async (program, { skip }) => {
+    skip(program === 'etcd' && skipsEtcd, etcdSkipReason)
+    const dir = await mkdtemp(path.join(tmpdir(), 'partition-'))
+    using machines = startMachines(3)
+    try {
+      await using cluster = await startOn(machines, program, dir)
+      const leader = await leaderOf(cluster.members)
+      await put(leader, 'k', 'before')
+      const rest = cluster.members.filter((member) => member !== leader)
+      machines.pull(cluster.members.indexOf(leader))
+      const early = refusals(leader, ['Put', 'Range'])
+      await untilServed(rest[0] as ClusterMember)
+      expect(rest).toContain(await leaderOf(rest))
+      for (const member of rest) expect(await valueAt(member, 'k')).toBe('majority')
 
-        await eventually('it knows that it does not lead any more', () =>
-          withMember(leader, async ({ maintenance }) =>
-            (await maintenance.status()).leader === '0' ? true : undefined,
-          ),
-        )
-        const late = refusals(leader, ['Put'])
-        for (const outcome of [...(await early), ...(await late)]) {
-          expect(outcome).toMatch(refused[program])
-        }
-        // What it knew it may still tell, to who asks for no more than that.
-        expect(await valueAt(leader, 'k', 'stale')).toBe('before')
-
-        machines.plug(cluster.members.indexOf(leader))
-        await eventually('it takes part again', () => put(leader, 'other', 'healed'))
-        expect(await valueAt(leader, 'k')).toBe('majority')
-        await sameHash(cluster.members)
-      } finally {
-        await rm(dir, { recursive: true, force: true })
+      await eventually('it knows that it does not lead any more', () =>
+        withMember(leader, async ({ maintenance }) =>
+          (await maintenance.status()).leader === '0' ? true : undefined,
+        ),
+      )
+      const late = refusals(leader, ['Put'])
+      for (const outcome of [...(await early), ...(await late)]) {
+        expect(outcome).toMatch(refused[program])
       }
-    },
-  )
+      // What it knew it may still tell, to who asks for no more than that.
+      expect(await valueAt(leader, 'k', 'stale')).toBe('before')
+
+      machines.plug(cluster.members.indexOf(leader))
+      await eventually('it takes part again', () => put(leader, 'other', 'healed'))
+      expect(await valueAt(leader, 'k')).toBe('majority')
+      await sameHash(cluster.members)
+    } finally {
+      await rm(dir, { recursive: true, force: true })
+    }
+  })
 })

@@ -5,7 +5,7 @@ import { describe, expect, test } from 'vitest'
 import { shellWord } from '../../src/command-line/printed-command.js'
 import { diagnosis, explanationLine, type Sign, table } from '../../src/connection/diagnosis.js'
 import { type Run, run, type Surroundings } from '../command-line/run.js'
-import { isEtcdInstalled } from '../support/real-etcd.js'
+import { etcdSkipReason, skipsEtcd } from '../support/real-etcd.js'
 import { cured } from './cure.js'
 import { explanationForm } from './explanation-forms.js'
 import { runIn, Scene, type Scenery, type Situation } from './scene.js'
@@ -23,15 +23,14 @@ interface Finding {
 /** Where nobody is silent. */
 const patientDoctor = ['doctor', '-w', 'json', '--timeout=5s']
 
-const isEtcdThere = isEtcdInstalled || process.env.INTEROP === 'required'
-
 describe('is told, found and cured', () => {
   const lines = new Map<string, Set<Sign>>()
 
   for (const situation of situations) {
     const { name, words = ['get', 'k'], get, isEtcds, isNobody = false } = situation
     // One after the other: side by side they made each other look like slow servers.
-    test.skipIf(isEtcds && !isEtcdThere)(name, async () => {
+    test(name, async ({ skip }) => {
+      skip(Boolean(isEtcds) && skipsEtcd, etcdSkipReason)
       await using scene = new Scene()
       const scenery = { isNobody, ...(await situation.setUp(scene)) }
       const line = await told(situation, scenery)

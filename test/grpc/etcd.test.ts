@@ -7,7 +7,8 @@ import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { deadPort, failure, open } from './ends.js'
 
-const missing = spawnSync('etcd', ['--version']).error !== undefined
+const missing =
+  process.env.INTEROP !== 'required' && spawnSync('etcd', ['--version']).error !== undefined
 const title = missing ? 'a real etcd (skipped: there is no etcd on this machine)' : 'a real etcd'
 
 const range = '/etcdserverpb.KV/Range'

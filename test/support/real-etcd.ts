@@ -15,10 +15,14 @@ export { freePorts } from './free-ports.js'
 
 export const isEtcdInstalled = isInstalled('etcd') && isInstalled('etcdctl')
 
+/** Whether tests that need etcd are skipped. With INTEROP=required they run, and fail. */
+export const skipsEtcd = !isEtcdInstalled && process.env.INTEROP !== 'required'
+export const etcdSkipReason = 'etcd and etcdctl are not installed'
+
 /** A suite that needs a real etcd. */
 export function describeWithEtcd(name: string, suite: () => void): void {
-  if (isEtcdInstalled || process.env.INTEROP === 'required') describe(name, suite)
-  else describe.skip(`${name} (SKIPPED: etcd and etcdctl are not installed)`, suite)
+  if (skipsEtcd) describe.skip(`${name} (SKIPPED: ${etcdSkipReason})`, suite)
+  else describe(name, suite)
 }
 
 export interface RealEtcdOptions {

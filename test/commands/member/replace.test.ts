@@ -19,7 +19,7 @@ import {
 } from '../../support/cluster.js'
 import { freePorts } from '../../support/free-ports.js'
 import { programWords } from '../../support/program.js'
-import { isEtcdInstalled } from '../../support/real-etcd.js'
+import { etcdSkipReason, skipsEtcd } from '../../support/real-etcd.js'
 
 let cluster: ProcessCluster | undefined
 let started: ChildProcess | undefined
@@ -36,8 +36,10 @@ afterEach(async () => {
 // Without the check nothing has to be up for five seconds.
 const flags = ['--strict-reconfig-check=false', '--heartbeat-interval=50']
 
-test.each<Program>(['tsctl', 'etcd'])('a dead member of %s is replaced', async (program) => {
-  if (program === 'etcd' && !isEtcdInstalled && process.env.INTEROP !== 'required') return
+const programs: Program[] = ['tsctl', 'etcd']
+
+test.for(programs)('a dead member of %s is replaced', async (program, { skip }) => {
+  skip(program === 'etcd' && skipsEtcd, etcdSkipReason)
   cluster = await startProcessCluster({ programs: [program, program, program], flags })
   const [first, second, third] = cluster.members
   const tsctl = (...words: string[]) =>
