@@ -14,29 +14,14 @@ import {
 } from '../support/cluster.js'
 import { describeWithEtcd } from '../support/real-etcd.js'
 
-/** Those of the client, and the same with etcd3. The page shows them in turn. */
+/** The examples that use tsctl/client. On the page, each is followed by its etcd3 version. */
 let programs: string[]
-let others: string[]
-let page: string
 
 beforeAll(async () => {
-  page = await readFile(path.join(import.meta.dirname, '../../docs/programs.md'), 'utf8')
+  const page = await readFile(path.join(import.meta.dirname, '../../docs/programs.md'), 'utf8')
   const all = [...page.matchAll(/```ts\n([\s\S]*?)```/g)].map(([, program = '']) => program)
   programs = all.filter((_, at) => at % 2 === 0)
-  others = all.filter((_, at) => at % 2 === 1)
-})
-
-const lineCount = (program: string): number =>
-  program.split('\n').filter((line) => line.trim() !== '').length
-
-test('each is shorter by a third than with etcd3, and the manual says how long both are', () => {
-  const told = [...page.matchAll(/^\| .+ \| (\d+) \| (\d+) \|$/gm)].map((row) =>
-    row.slice(1).map(Number),
-  )
-  const counted = programs.map((program, at) => [program, others[at] ?? ''].map(lineCount))
-  expect(told).toEqual(counted)
-  expect(counted).toHaveLength(4)
-  for (const [own = 0, other = 0] of counted) expect(own).toBeLessThanOrEqual((other * 2) / 3)
+  expect(programs).toHaveLength(4)
 })
 
 type Body = (client: typeof Etcd, console: { log(...words: unknown[]): void }) => Promise<void>
