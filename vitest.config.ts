@@ -47,6 +47,12 @@ class LongestFirst extends BaseSequencer {
   }
 }
 
+/**
+ * The limit ends a test that hangs; it does not measure speed. A CI machine may be busy enough to
+ * stretch seconds into a minute. Slow files raise the limit themselves with allowSlowTests().
+ */
+const timeoutMs = process.env.CI ? 300_000 : 30_000
+
 export default defineConfig({
   test: {
     include: ['test/**/*.test.ts'],
@@ -56,10 +62,8 @@ export default defineConfig({
     isolate: false,
     // Five for two cores: half of the time a test waits for a deadline, a disk or another process.
     maxWorkers: 5,
-    // They end what hangs, and say nothing about speed: where others use the machine too, a test of
-    // a few seconds may take a minute.
-    testTimeout: 300_000,
-    hookTimeout: 300_000,
+    testTimeout: timeoutMs,
+    hookTimeout: timeoutMs,
     sequence: { sequencer: LongestFirst },
   },
 })

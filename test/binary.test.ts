@@ -3,6 +3,9 @@
 import { spawnSync } from 'node:child_process'
 import path from 'node:path'
 import { expect, test } from 'vitest'
+import { allowSlowTests } from './support/timeouts.js'
+
+allowSlowTests()
 
 const script = path.join(import.meta.dirname, '../packaging/binary.mjs')
 

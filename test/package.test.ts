@@ -7,6 +7,9 @@ import path from 'node:path'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { releases } from './released/releases.js'
+import { allowSlowTests } from './support/timeouts.js'
+
+allowSlowTests()
 
 const checkout = path.join(import.meta.dirname, '..')
 const typescript = path.join(checkout, 'node_modules/typescript/bin/tsc')

@@ -15,9 +15,12 @@ import { startEmbedded } from '../support/embedded.js'
 import { seededRandom } from '../support/fake-files.js'
 import { type FaultyS3, startFaultyS3 } from '../support/faulty-s3.js'
 import { describeWithS3, type S3Server, startS3Server } from '../support/s3-server.js'
+import { allowSlowTests } from '../support/timeouts.js'
 import { textsOf } from './changes.js'
 import { following } from './following.js'
 import { toldChanges, write } from './writing.js'
+
+allowSlowTests()
 
 /** What a bucket is waited for is over at once, above all the 12 s after a follower was killed. */
 const clock: Clock = {

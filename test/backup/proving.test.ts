@@ -5,7 +5,10 @@ import path from 'node:path'
 import { expect, test } from 'vitest'
 import { startProcessCluster } from '../support/cluster.js'
 import { seededRandom } from '../support/fake-files.js'
+import { allowSlowTests } from '../support/timeouts.js'
 import { inFolder, proveBackup } from './proving.js'
+
+allowSlowTests()
 
 test('a backup has what the cluster said, while members and the follower are killed', async () => {
   await using cluster = await startProcessCluster({

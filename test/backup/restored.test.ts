@@ -12,8 +12,11 @@ import { credentials, fillEverything, wholeState } from '../conformance/whole-st
 import { connected } from '../connection/connecting.js'
 import { startEmbedded } from '../support/embedded.js'
 import { describeWithEtcd, startRealEtcd } from '../support/real-etcd.js'
+import { allowSlowTests } from '../support/timeouts.js'
 import { tlsFixture } from '../support/tls-fixture.js'
 import { following } from './following.js'
+
+allowSlowTests()
 
 /** Signed tokens that are good for two seconds, and TLS. */
 async function serverFlags(dir: string): Promise<string[]> {

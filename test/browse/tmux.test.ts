@@ -9,6 +9,9 @@ import { tsctl } from '../conformance/tools.js'
 import { eventually } from '../support/cluster.js'
 import { type Embedded, startEmbedded } from '../support/embedded.js'
 import { programWords } from '../support/program.js'
+import { allowSlowTests } from '../support/timeouts.js'
+
+allowSlowTests()
 
 const hasTmux = (process.env.PATH ?? '').split(path.delimiter).some((folder) => {
   try {

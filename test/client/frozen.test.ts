@@ -5,6 +5,9 @@ import { describe, expect, test } from 'vitest'
 import { Etcd } from '../../src/client/client.js'
 import { leaderOf, type Program, startProcessCluster } from '../support/cluster.js'
 import { describeWithEtcd } from '../support/real-etcd.js'
+import { allowSlowTests } from '../support/timeouts.js'
+
+allowSlowTests()
 
 describe('members of the bundled server', () => survives('tsctl'))
 describeWithEtcd('members of a real etcd', () => survives('etcd'))

@@ -12,6 +12,9 @@ import { liveRun } from '../command-line/live-run.js'
 import { failing, lastLine, type Run, run } from '../command-line/run.js'
 import { startEmbedded } from '../support/embedded.js'
 import { describeWithEtcd, startRealEtcd } from '../support/real-etcd.js'
+import { allowSlowTests } from '../support/timeouts.js'
+
+allowSlowTests()
 
 const ground = { prefix: 'p', autoCompact: true, autoDefrag: false }
 

@@ -13,7 +13,10 @@ import { eventually } from '../support/cluster.js'
 import { startCuttingProxy } from '../support/cutting-proxy.js'
 import { startEmbedded } from '../support/embedded.js'
 import { describeWithEtcd, startRealEtcd } from '../support/real-etcd.js'
+import { allowSlowTests } from '../support/timeouts.js'
 import { queueKeys, untilQueued } from './queue-keys.js'
+
+allowSlowTests()
 
 test.each([
   [['name'], { ttl: 10 }, { name: 'name', command: [], ttlSeconds: 10 }],

@@ -16,6 +16,9 @@ import {
   startProcessCluster,
 } from '../support/cluster.js'
 import { etcdSkipReason, skipsEtcd } from '../support/real-etcd.js'
+import { allowSlowTests } from '../support/timeouts.js'
+
+allowSlowTests()
 
 const flags = [
   ...['--heartbeat-interval=50', '--election-timeout=1000', '--bcrypt-cost=4'],

@@ -3,6 +3,9 @@ import { expect, test } from 'vitest'
 import { chaos } from '../support/chaos.js'
 import { startProcessCluster } from '../support/cluster.js'
 import { seededRandom } from '../support/cutting-proxy.js'
+import { allowSlowTests } from '../support/timeouts.js'
+
+allowSlowTests()
 
 test('answers stay true while members and clients are killed, suspended and lose disks', async () => {
   const flags = ['--heartbeat-interval=50', '--election-timeout=500', '--snapshot-count=100']

@@ -15,6 +15,9 @@ import {
   startProcessCluster,
 } from '../support/cluster.js'
 import { describeWithEtcd } from '../support/real-etcd.js'
+import { allowSlowTests } from '../support/timeouts.js'
+
+allowSlowTests()
 
 const flags = ['--heartbeat-interval=50', '--election-timeout=500']
 /** Acknowledged before the leader is killed, and again afterwards. */

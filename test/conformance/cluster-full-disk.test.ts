@@ -26,6 +26,9 @@ import {
 import { moveLeader, put, valueAt } from '../support/cluster-calls.js'
 import { fillingFiles } from '../support/filling-files.js'
 import { freePorts } from '../support/free-ports.js'
+import { allowSlowTests } from '../support/timeouts.js'
+
+allowSlowTests()
 
 interface Member extends Reachable {
   readonly log: readonly string[]

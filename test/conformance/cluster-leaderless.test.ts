@@ -8,6 +8,9 @@ import { lastLine, run } from '../command-line/run.js'
 import { connected } from '../connection/connecting.js'
 import { type ClusterMember, type Program, startProcessCluster } from '../support/cluster.js'
 import { describeWithEtcd } from '../support/real-etcd.js'
+import { allowSlowTests } from '../support/timeouts.js'
+
+allowSlowTests()
 
 const flags = ['--heartbeat-interval=50', '--election-timeout=500']
 const key = Buffer.from('k')

@@ -18,6 +18,9 @@ import {
 import { put, valueAt } from '../support/cluster-calls.js'
 import { type Machines, startMachines, whyNoMachines } from '../support/network-namespaces.js'
 import { etcdSkipReason, skipsEtcd } from '../support/real-etcd.js'
+import { allowSlowTests } from '../support/timeouts.js'
+
+allowSlowTests()
 
 const flags = ['--heartbeat-interval=50', '--election-timeout=500']
 const reason = whyNoMachines()

@@ -14,6 +14,9 @@ import {
 } from '../support/cluster.js'
 import { idOf, join, moveLeader, promote, put, putMany, valueAt } from '../support/cluster-calls.js'
 import { freePorts } from '../support/free-ports.js'
+import { allowSlowTests } from '../support/timeouts.js'
+
+allowSlowTests()
 
 const flags = ['--unsafe-no-fsync', '--heartbeat-interval=50', '--election-timeout=1000']
 const three = ['tsctl', 'tsctl', 'tsctl'] as const

@@ -16,7 +16,10 @@ import { eventually } from '../support/cluster.js'
 import { copyInUse, startEmbedded } from '../support/embedded.js'
 import { describeWithEtcd, type RealEtcd, startRealEtcd } from '../support/real-etcd.js'
 import { startServerProcess } from '../support/server-process.js'
+import { allowSlowTests } from '../support/timeouts.js'
 import { credentials, fillEverything, type WholeState, wholeState } from './whole-state.js'
+
+allowSlowTests()
 
 /** A segment of the log has 64 MB: this needs a second one. */
 const writtenBytes = 70_000_000

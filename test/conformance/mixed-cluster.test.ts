@@ -12,6 +12,9 @@ import {
 } from '../support/cluster.js'
 import { idOf, join, moveLeader, promote, put, putMany, valueAt } from '../support/cluster-calls.js'
 import { describeWithEtcd } from '../support/real-etcd.js'
+import { allowSlowTests } from '../support/timeouts.js'
+
+allowSlowTests()
 
 /** etcd 3.4 joins no cluster that has agreed on a newer version. */
 const ownFlags = ['--max-cluster-version=3.4']

@@ -13,6 +13,9 @@ import { eventually, startProcessCluster } from '../support/cluster.js'
 import { binary, programWords } from '../support/program.js'
 import { describeWithEtcd, freePorts } from '../support/real-etcd.js'
 import { runTsctl, startServerProcess } from '../support/server-process.js'
+import { allowSlowTests } from '../support/timeouts.js'
+
+allowSlowTests()
 
 const tsctl = binary ?? path.join(import.meta.dirname, '../../bin/tsctl.js')
 

@@ -12,8 +12,11 @@ import { openDatabase } from '../../src/storage/bbolt/reader.js'
 import { connected } from '../connection/connecting.js'
 import { startEmbedded } from '../support/embedded.js'
 import { describeWithEtcd, startRealEtcd } from '../support/real-etcd.js'
+import { allowSlowTests } from '../support/timeouts.js'
 import { etcdctl, type Tool, tsctl } from './tools.js'
 import { credentials, fillEverything, type WholeState, wholeState } from './whole-state.js'
+
+allowSlowTests()
 
 /** So many that the tree of a database has three levels. */
 const keyCount = 8_000

@@ -9,7 +9,10 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { startEmbedded } from '../support/embedded.js'
 import { describeWithEtcd, startRealEtcd } from '../support/real-etcd.js'
 import { runTsctl, startServerProcess } from '../support/server-process.js'
+import { allowSlowTests } from '../support/timeouts.js'
 import { etcdctl, type Finished, type Lasting, type Tool, tsctl } from './tools.js'
+
+allowSlowTests()
 
 const peerUrl = 'http://localhost:2380'
 const clientUrl = 'http://localhost:2379'

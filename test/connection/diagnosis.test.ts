@@ -6,10 +6,13 @@ import { shellWord } from '../../src/command-line/printed-command.js'
 import { diagnosis, explanationLine, type Sign, table } from '../../src/connection/diagnosis.js'
 import { type Run, run, type Surroundings } from '../command-line/run.js'
 import { etcdSkipReason, skipsEtcd } from '../support/real-etcd.js'
+import { allowSlowTests } from '../support/timeouts.js'
 import { cured } from './cure.js'
 import { explanationForm } from './explanation-forms.js'
 import { runIn, Scene, type Scenery, type Situation } from './scene.js'
 import { situations } from './situations.js'
+
+allowSlowTests()
 
 const signs = Object.keys(table) as Sign[]
 

@@ -2,7 +2,10 @@
 import { readFileSync } from 'node:fs'
 import path from 'node:path'
 import { expect, test } from 'vitest'
+import { allowSlowTests } from '../support/timeouts.js'
 import { commandsPage } from './commands.js'
+
+allowSlowTests()
 
 test('the page of commands is up to date (npm run manual)', async () => {
   const file = path.join(import.meta.dirname, '../../docs/commands.md')

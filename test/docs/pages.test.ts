@@ -10,7 +10,10 @@ import { expect, test } from 'vitest'
 import { run } from '../command-line/run.js'
 import { startProcessCluster } from '../support/cluster.js'
 import { madeBackup } from '../support/made-backup.js'
+import { allowSlowTests } from '../support/timeouts.js'
 import { masked, transcripts } from './transcript.js'
+
+allowSlowTests()
 
 const root = path.join(import.meta.dirname, '../..')
 const recipes = 'docs/recipes.md'

@@ -13,6 +13,9 @@ import {
   startProcessCluster,
 } from '../support/cluster.js'
 import { describeWithEtcd } from '../support/real-etcd.js'
+import { allowSlowTests } from '../support/timeouts.js'
+
+allowSlowTests()
 
 /** The examples that use tsctl/client. On the page, each is followed by its etcd3 version. */
 let programs: string[]

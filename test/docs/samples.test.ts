@@ -8,6 +8,9 @@ import { promisify } from 'node:util'
 import { transform } from 'esbuild'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { type Embedded, startEmbedded } from '../support/embedded.js'
+import { allowSlowTests } from '../support/timeouts.js'
+
+allowSlowTests()
 
 const root = path.join(import.meta.dirname, '../..')
 const pages = ['client', 'from-etcd3', 'programs', 'testing']

@@ -4,6 +4,9 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { type RunningCluster, startCluster } from '../../src/server/library/cluster.js'
 import { describeWithBrowser, startBrowser } from '../support/browser.js'
 import { type PageServer, startPageServer } from '../support/page-server.js'
+import { allowSlowTests } from '../support/timeouts.js'
+
+allowSlowTests()
 
 describeWithBrowser('a cluster', () => {
   let cluster: RunningCluster

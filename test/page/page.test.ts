@@ -13,6 +13,9 @@ import { startCuttingProxy } from '../support/cutting-proxy.js'
 import { type Embedded, startEmbedded } from '../support/embedded.js'
 import { madeBackup } from '../support/made-backup.js'
 import { type PageServer, startPageServer } from '../support/page-server.js'
+import { allowSlowTests } from '../support/timeouts.js'
+
+allowSlowTests()
 
 /** As much of an element as is looked at here. */
 interface Drawn {

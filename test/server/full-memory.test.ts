@@ -10,6 +10,9 @@ import { connected, failure } from '../connection/connecting.js'
 import { memoryGroup } from '../support/control-group.js'
 import { binary } from '../support/program.js'
 import { type Limits, startServerProcess } from '../support/server-process.js'
+import { allowSlowTests } from '../support/timeouts.js'
+
+allowSlowTests()
 
 const everything = { key: Buffer.from([0]), range_end: Buffer.from([0]) }
 

@@ -1,10 +1,13 @@
 // A share of the simulations that `npm run sim` runs by the thousand. A failure names its seed;
 // `npm run sim -- --seed N` replays it with a line an event.
 import { describe, expect, test } from 'vitest'
+import { allowSlowTests } from '../support/timeouts.js'
 import { checkRegister, type Operation } from './linearizable.js'
 import { findMutation, type Mutation } from './mutation.js'
 import { mutations } from './mutations.js'
 import { simulate } from './simulation.js'
+
+allowSlowTests()
 
 const seeds = Array.from({ length: 15 }, (_, at) => at + 1)
 

@@ -20,6 +20,9 @@ import {
 import { freePorts } from '../../support/free-ports.js'
 import { programWords } from '../../support/program.js'
 import { etcdSkipReason, skipsEtcd } from '../../support/real-etcd.js'
+import { allowSlowTests } from '../../support/timeouts.js'
+
+allowSlowTests()
 
 let cluster: ProcessCluster | undefined
 let started: ChildProcess | undefined

@@ -14,6 +14,9 @@ import { freePorts, isPortTaken } from '../../../src/server/library/ports.js'
 import type { Server } from '../../../src/server/server.js'
 import { connected, failure } from '../../connection/connecting.js'
 import { eventually } from '../../support/cluster.js'
+import { allowSlowTests } from '../../support/timeouts.js'
+
+allowSlowTests()
 
 const key = Buffer.from('k')
 /** Longer than a member itself waits. */

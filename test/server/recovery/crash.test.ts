@@ -9,7 +9,10 @@ import type { Connection } from '../../../src/connection/connect.js'
 import { connected } from '../../connection/connecting.js'
 import { seededRandom } from '../../support/cutting-proxy.js'
 import { type ServerProcess, startServerProcess } from '../../support/server-process.js'
+import { allowSlowTests } from '../../support/timeouts.js'
 import { isUnanswered } from './unanswered.js'
+
+allowSlowTests()
 
 const rounds = 12
 const writerCount = 8

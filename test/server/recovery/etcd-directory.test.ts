@@ -6,6 +6,9 @@ import type { Connection } from '../../../src/connection/connect.js'
 import { connected, failure } from '../../connection/connecting.js'
 import { copyInUse, startEmbedded } from '../../support/embedded.js'
 import { describeWithEtcd, type RealEtcd, startRealEtcd } from '../../support/real-etcd.js'
+import { allowSlowTests } from '../../support/timeouts.js'
+
+allowSlowTests()
 
 const everything = { key: Buffer.from([0]), range_end: Buffer.from([0]) }
 
