@@ -1,6 +1,5 @@
 // The whole programs of the manual on clusters of three, of the bundled server and of a real etcd:
-// they print what they say, also while members are killed and hang. Each is shorter than the same
-// program with the package etcd3.
+// they print what they say, also while members are killed and hang.
 import { readFile } from 'node:fs/promises'
 import path from 'node:path'
 import { transform } from 'esbuild'
