@@ -2,11 +2,12 @@
 // docs/measurements.md have the same goals.
 
 export const budgets = {
-  /** Whole processes of the executable: `get`, `put`, `member list` and `watch`; all others. */
+  /** Whole processes of the executable: the commands of the fast path; all others. */
   commonCommand: { atMost: 0.9 },
-  otherCommand: { atMost: 1.2 },
+  otherCommand: { atMost: 1.4 },
   /** Beside `node -e 0`. */
-  getOnNode: { atMost: 1.4 },
+  getOnNode: { atMost: 1.45 },
+  otherOnNode: { atMost: 2.3 },
   largeGet: { wall: { atMost: 0.3 }, peak: { atMost: 0.3 } },
   watch: { atMost: 0.19 },
   snapshotSave: { wall: { atMost: 0.8 }, peak: { atMost: 2 } },

@@ -19,18 +19,19 @@ const commonCommands: Readonly<Record<string, readonly string[]>> = {
   get: ['get', 'bench/first'],
   put: ['put', 'bench/second', 'value'],
   'member list': ['member', 'list'],
-  'watch, to the first event': ['watch', 'bench/first', '--rev=1'],
+  del: ['del', 'bench/absent'],
 }
 
 const user = ['--user=root:password']
 
 const otherCommands: typeof commonCommands = {
+  'watch, to the first event': ['watch', 'bench/first', '--rev=1'],
+  'get --prefix': ['get', 'bench/first', '--prefix'],
   'get --sort-by': ['get', 'bench/first', '--sort-by=KEY'],
   'put --prev-kv': ['put', 'bench/second', 'value', '--prev-kv'],
   'lease list': ['lease', 'list'],
   'put --ignore-lease': ['put', 'bench/second', 'value', '--ignore-lease'],
   'endpoint health': ['endpoint', 'health'],
-  // These need the whole tool.
   'get -w fields': ['get', 'bench/first', '-w', 'fields'],
   'lease grant': ['lease', 'grant', '60'],
   'user list': ['user', 'list'],
@@ -86,8 +87,14 @@ export async function shortCommands({ dir, server, hasEtcd, print }: Bench): Pro
     const goal = what in commonCommands ? budgets.commonCommand : budgets.otherCommand
     if (hasExecutable) for (const other of theirs) line(executable, other, goal)
     for (const other of theirs) line(tsctl, other)
-    line(tsctl, bareNode, what === 'get' ? budgets.getOnNode : undefined)
+    line(tsctl, bareNode, goalOnNode(what))
   }
+}
+
+/** A login with bcrypt and Node's start of TLS take longer than `node -e 0` by themselves. */
+function goalOnNode(what: string): Goal | undefined {
+  if (what === 'get --user' || what === 'get, TLS') return undefined
+  return what === 'get' ? budgets.getOnNode : budgets.otherOnNode
 }
 
 /** etcdctl 3.4.23 */

@@ -1,93 +1,50 @@
 #!/usr/bin/env node
-// tsctl.js: loads the bundle and sets the exit code, nothing else. CommonJS, because the loader of
-// ES modules alone costs a short command a tenth of its time. The code cache that the build left
-// beside each bundle saves compiling it; another version of V8 refuses the cache and compiles.
+// The entry point of the command on Node: it tries the fast path, and then runs the full CLI.
 'use strict'
 const fs = require('node:fs')
 const path = require('node:path')
+const { chooseLoader } = require('./chunk-loader.js')
 
-const dist = path.join(__dirname, '..', 'dist')
+const load = chooseLoader(path.join(__dirname, '..', 'dist', 'cli'))
 
-/** The screen runs much of the code that other commands only read, so it has caches of its own. */
-const cacheKinds = process.argv.includes('browse') ? ['.browse', ''] : ['']
+/**
+ * By this time a command has loaded most of its code, and has not yet received a large response.
+ */
+const heapLimitDelayMs = 100
 
-/** By then a command has loaded most of its code, and has no answer of many keys yet. */
-const shortRunMs = 100
+// Through a link named `etcd`, the command is `tsctl server`.
+const programName = path.basename(process.argv[1], '.js')
+const impliedArgs = programName === 'etcd' ? ['server'] : []
+const startsServer = impliedArgs.length > 0 || /^(server|run)$/.test(process.argv[2])
+const mayBeFast = ['get', 'put', 'del', 'member'].some((name) => process.argv.includes(name))
 
-/** What the bundles export, by file name: one asks for another. */
-const loaded = {}
+if (mayBeFast && !startsServer) load('./fast-path.cjs').startFastPath(runFullCli)
+else runFullCli()
 
-function load(name) {
-  const file = path.join(dist, name)
-  let cachedData
-  for (const kind of cacheKinds)
-    cachedData ??= readIfThere(`${file}${kind}.${process.versions.v8}.cache`)
-  if (cachedData === undefined) {
-    require('node:module').enableCompileCache?.() // Node 22.8 keeps a cache of its own
-    return require(file)
-  }
-  const { Script } = require('node:vm')
-  // The wrapper must be the one that the build compiled with: the cache is for that text.
-  const text = fs.readFileSync(file, 'latin1')
-  const source = `(function (exports, require, module, __filename) {${text}\n})`
-  const module = { exports: {} }
-  const run = new Script(source, { filename: file, cachedData }).runInThisContext()
-  run(module.exports, requireBeside, module, file)
-  return module.exports
-}
-
-function requireBeside(id) {
-  if (!id.startsWith('./')) return require(id)
-  loaded[id] ??= load(id)
-  return loaded[id]
-}
-
-function readIfThere(file) {
-  try {
-    return fs.readFileSync(file)
-  } catch {
-    return undefined
-  }
-}
-
-// Under the name of etcd, by a link, it is what etcd is.
-const name = path.basename(process.argv[1], '.js')
-const named = name === 'etcd' ? ['server'] : []
-// The bundle of the server has the tool in it: who needs the server reads one file.
-const needsServer = named.length > 0 || /^(server|run)$/.test(process.argv[2])
-const mayBePlain = ['get', 'put', 'del', 'member', 'watch', 'lease', 'endpoint'].some((word) =>
-  process.argv.includes(word),
-)
-if (mayBePlain && !needsServer) requireBeside('./head-start.cjs').begin(run)
-else run()
-
-/** `early` is a call that was made beforehand; `given` are other words than the typed ones. */
-function run(early, given) {
-  const { main, endProcess, processIo, processWords } = requireBeside(
-    needsServer ? './server.cjs' : './tsctl.cjs',
-  )
-  const words = given ?? processWords()
-  takeName()
-  if (!needsServer) setTimeout(spareMemory, shortRunMs).unref()
-  main([...named, ...words], processIo(early)).then(endProcess)
+function runFullCli(fastPathResult) {
+  const cli = load('./main.cjs')
+  const args = cli.processWords()
+  setProcessName()
+  if (!startsServer) setTimeout(limitHeapGrowth, heapLimitDelayMs).unref()
+  cli.main([...impliedArgs, ...args], cli.processIo(fastPathResult)).then(cli.endProcess)
 }
 
 /**
- * On a large machine V8 lets garbage grow to three times what is in use, which is most of the
- * memory of a command that streams. As much again is enough, and takes no longer. Not at the start:
- * with another flag V8 refuses the code caches.
+ * On a large machine, V8 lets garbage grow to three times the live heap, which is most of the
+ * memory of a streaming command. Twice the live heap is enough, and is no slower. The flag cannot
+ * be set at the start, because V8 rejects a code cache that was made with other flags.
  */
-function spareMemory() {
+function limitHeapGrowth() {
   require('node:v8').setFlagsFromString('--heap-growing-percent=100')
 }
 
-/** So that `pkill etcdctl` and `pgrep -f '^etcd'` find it among all that is called node. */
-function takeName() {
-  if (name === 'etcd') process.title = ['etcd', ...process.argv.slice(2)].join(' ')
+/** Lets `pkill etcdctl` and `pgrep -f '^etcd'` find this process among the other Node processes. */
+function setProcessName() {
+  if (programName === 'etcd') process.title = ['etcd', ...process.argv.slice(2)].join(' ')
   if (process.platform !== 'linux') return
   try {
-    fs.writeFileSync('/proc/self/comm', name) // after the title, which sets it, too
+    fs.writeFileSync('/proc/self/comm', programName) // Setting the title overwrites this name.
   } catch {
-    // It goes by the name of node then.
+    // The process keeps the name `node`.
   }
 }

@@ -10,13 +10,14 @@ import { execFileSync } from 'node:child_process'
 import fs from 'node:fs'
 import path from 'node:path'
 import { parseArgs } from 'node:util'
-import { usersPackages } from './doors.mjs'
+import { build } from 'esbuild'
+import { commonChunk } from './common-chunk.mjs'
+import { peerDependenciesExternal } from './entry-points.mjs'
 import { licenses } from './licenses.mjs'
-import { commonJs, lazyModules, root, unusedParts } from './options.mjs'
+import { common, lazyBuiltins, root, withoutUnusedModules } from './options.mjs'
 import { codeOrders } from './order.mjs'
-import { pageInside } from './page.mjs'
+import { embeddedPage } from './page.mjs'
 import { runtimeLicenses } from './runtime-licenses.mjs'
-import { buildHeadStart, buildTool } from './split.mjs'
 
 const version = '1.4.5'
 
@@ -42,14 +43,15 @@ export const setFlagsFromString = () => {}`
 const otherForms = {
   name: 'other-forms',
   setup(context) {
-    // It has no limit of listeners for signals, and to ask for one loads node:events.
-    context.onResolve({ filter: /^node:events$/ }, ({ importer }) => {
-      const isForLimits = fs.readFileSync(importer, 'utf8').includes('import { setMaxListeners }')
-      return isForLimits ? { path: 'no-limits', namespace: 'no-limits' } : undefined
-    })
-    context.onLoad({ filter: /.*/, namespace: 'no-limits' }, () => {
-      return { contents: 'export const setMaxListeners = () => undefined', loader: 'js' }
-    })
+    // commander's `Command` extends EventEmitter for its own parser, which tsctl does not run.
+    context.onResolve({ filter: /^node:events$/ }, ({ importer }) =>
+      /commander.lib.command\.js$/.test(importer)
+        ? { path: 'events', namespace: 'events' }
+        : undefined,
+    )
+    context.onLoad({ filter: /.*/, namespace: 'events' }, () => ({
+      contents: 'exports.EventEmitter = class { on() { return this } }',
+    }))
     context.onResolve({ filter: /^node:process$/ }, () => {
       return { path: 'process', namespace: 'process' }
     })
@@ -59,15 +61,13 @@ const otherForms = {
     // Its heap has no limit of its own. What it gives for one is ten times what is in use.
     context.onResolve({ filter: /^node:v8$/ }, () => ({ path: 'v8', namespace: 'v8' }))
     context.onLoad({ filter: /.*/, namespace: 'v8' }, () => ({ contents: heapOfMachine }))
-    // A declaration of commander tells nobody of anything: our own parser reads the words.
-    context.onLoad({ filter: /commander\/lib\/command\.js$/ }, ({ path: file }) => {
-      const events = "require('node:events').EventEmitter"
-      const text = fs.readFileSync(file, 'utf8')
-      if (!text.includes(events)) throw new Error(`${file} does not ask for ${events} any more`)
-      return { contents: text.replace(events, 'class { on() { return this } }'), loader: 'js' }
-    })
-    const names = ['grpc/dial', 'grpc/secure-dial', 'grpc/pem-file', 'grpc/h2/turn']
-    const all = [...names, 'platform/own-output', 'command-line/contexts/existing']
+    const names = ['grpc/dial', 'grpc/secure-dial', 'fast-path/pem-file', 'grpc/h2/turn']
+    const all = [
+      ...names,
+      'platform/own-output',
+      'platform/listener-limit',
+      'command-line/contexts/existing',
+    ]
     const others = new RegExp(`src/(${all.join('|')})\\.ts$`)
     context.onLoad({ filter: others }, ({ path: file }) => {
       return { contents: `export * from './${path.basename(file, '.ts')}-bun.js'`, loader: 'ts' }
@@ -76,37 +76,49 @@ const otherForms = {
 }
 
 /** This runtime loads each of these when it is asked for. */
-const lazy = lazyModules(
-  ...[
-    'buffer',
-    'child_process',
-    'crypto',
-    'dns/promises',
-    'fs',
-    'fs/promises',
-    'https?',
-    'net',
-    'os',
-  ],
-  ...['path', 'stream', 'stream/promises', 'tls', 'tty', 'url', 'util', 'worker_threads', 'zlib'],
-)
+const lazy = lazyBuiltins([
+  'buffer',
+  'child_process',
+  'crypto',
+  'dns/promises',
+  'fs',
+  'fs/promises',
+  'https?',
+  'net',
+  'os',
+  'path',
+  'stream',
+  'stream/promises',
+  'tls',
+  'tty',
+  'url',
+  'util',
+  'worker_threads',
+  'zlib',
+])
 
-/** Exports nothing: that would take time. */
-const start = `import { begin } from './src/head-start/begin.ts'
-  begin((early, words) => require('./tsctl.cjs').start(early, words))`
-
-/** The folder is CommonJS; what is asked for there by name is in it. */
-async function bundle(outdir) {
-  const plugins = [otherForms, lazy, unusedParts, usersPackages, pageInside]
-  const define = { 'import.meta.url': '"file:///tsctl"' }
-  const options = { ...commonJs, define, plugins }
-  await Promise.all([
-    buildTool({ root, outdir, options, entry: 'src/executable.ts' }),
-    buildHeadStart({
-      ...{ root, outfile: path.join(outdir, 'start.cjs'), options, contents: start },
-      late: ['head-start'],
-    }),
-  ])
+/**
+ * Splits the code at every `import()`, so that a command evaluates only the chunks that it uses.
+ */
+function bundle(outdir) {
+  return build({
+    ...common,
+    format: 'esm',
+    splitting: true,
+    entryPoints: ['src/executable.ts'],
+    outdir,
+    outExtension: { '.js': '.mjs' },
+    banner: { js: 'const require = import.meta.require;' },
+    define: { 'import.meta.url': '"file:///tsctl"' },
+    plugins: [
+      commonChunk,
+      otherForms,
+      lazy,
+      withoutUnusedModules,
+      peerDependenciesExternal,
+      embeddedPage,
+    ],
+  })
 }
 
 /** The folder of a package, which is fetched if it is not there. npm checks what it gets. */
@@ -146,7 +158,14 @@ function thisMachine() {
 /** Compiles the bundles into `outfile`. `orders` are files of order.mjs. */
 function compile(target, { bundles, outfile, orders = [] }) {
   const settings = [
-    ...['--compile', '--bytecode', '--external=etcd3', '--external=vitest'],
+    ...[
+      '--compile',
+      '--bytecode',
+      '--format=esm',
+      '--splitting',
+      '--external=etcd3',
+      '--external=vitest',
+    ],
     // The form of the file; the program in it is that of --compile-executable-path.
     `--target=bun-${target}`,
     // A short command is over before compiled code pays; executable.ts changes it for others.
@@ -156,7 +175,7 @@ function compile(target, { bundles, outfile, orders = [] }) {
     `--compile-executable-path=${compiler(target)}`,
     ...orders.map((file) => `--bytecode-order=${file}`),
   ]
-  const start = path.join(bundles, 'start.cjs')
+  const start = path.join(bundles, 'executable.mjs')
   const args = ['build', ...settings, `--outfile=${outfile}`, start]
   execFileSync(compiler(thisMachine()), args, { stdio: ['ignore', 'ignore', 'inherit'] })
   // bun adds .exe where Windows wants it.

@@ -12,7 +12,7 @@
 import { spawnSync } from 'node:child_process'
 import fs from 'node:fs'
 import path from 'node:path'
-import { doors } from './doors.mjs'
+import { doors } from './entry-points.mjs'
 
 /** Writes the declarations into `outdir`. @throws Error when tsc fails */
 export function writeDeclarations({ root, outdir }) {

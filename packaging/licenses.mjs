@@ -4,7 +4,7 @@
 import fs from 'node:fs'
 import path from 'node:path'
 import { build } from 'esbuild'
-import { usersPackages } from './doors.mjs'
+import { peerDependenciesExternal } from './entry-points.mjs'
 import { root } from './options.mjs'
 
 /** Together they reach all that is bundled. */
@@ -27,7 +27,7 @@ export async function licenses() {
 
 async function bundledFiles() {
   const { metafile } = await build({
-    ...{ absWorkingDir: root, entryPoints, outdir: 'dist', plugins: [usersPackages] },
+    ...{ absWorkingDir: root, entryPoints, outdir: 'dist', plugins: [peerDependenciesExternal] },
     ...{ bundle: true, platform: 'node', target: 'node20', format: 'esm' },
     ...{ jsx: 'automatic', jsxImportSource: 'preact' },
     ...{ write: false, metafile: true, logLevel: 'warning' },

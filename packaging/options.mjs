@@ -1,8 +1,12 @@
-// options.mjs: what all bundles have in common, those for Node and that of the single executable.
+// The esbuild options and plugins that the bundles for Node and for the single executable share.
 import path from 'node:path'
 
 export const root = path.join(import.meta.dirname, '..')
 
+/**
+ * Whitespace and comments are removed, because V8 parses a whole bundle when it rejects the code
+ * cache. Identifiers stay, because people read them in stack traces.
+ */
 export const common = {
   absWorkingDir: root,
   bundle: true,
@@ -14,41 +18,44 @@ export const common = {
   logLevel: 'warning',
 }
 
-/** import() of what is in the bundle becomes a function call, of server.cjs a require. */
+/** In these bundles, a module that is only loaded by `import()` is evaluated at that `import()`. */
 export const commonJs = { ...common, format: 'cjs', supported: { 'dynamic-import': false } }
 
 /**
- * Builtins that packages ask for at once and hardly ever use: each is loaded when the first of its
- * names is used. Our own modules need no such help: see tighten.mjs.
+ * Loads each of the named built-in modules when one of its exports is first used, instead of when
+ * it is imported. A short command imports several that it never uses, and each takes up to 2 ms.
  */
-export const lazyModules = (...names) => ({
-  name: 'lazy-modules',
+export const lazyBuiltins = (names) => ({
+  name: 'lazy-builtins',
   setup(context) {
     const filter = new RegExp(`^(node:)?(${names.join('|')})$`)
-    context.onResolve({ filter }, ({ path: id, importer, namespace }) => {
-      const isAtOnce = namespace === 'lazy' || /\/src\/.*\.ts$/.test(importer)
-      return isAtOnce ? { path: id, external: true } : { path: id, namespace: 'lazy' }
-    })
-    // An object without properties of its own, because esbuild would copy them.
+    context.onResolve({ filter }, ({ path: id, namespace }) =>
+      namespace === 'lazy' ? { path: id, external: true } : { path: id, namespace: 'lazy' },
+    )
+    // The proxy is the prototype, because esbuild copies the own properties of an imported module.
+    // An export becomes an own property of the importer's copy, so only its first use is slow.
     context.onLoad({ filter: /.*/, namespace: 'lazy' }, ({ path: id }) => ({
-      contents: `let all
-        const load = () => all ??= require('${id}')
-        const get = (_, name) => name === '__esModule' ? undefined : load()[name]
+      contents: `function get(_, name, importer) {
+          if (name === '__esModule') return undefined
+          const value = require('${id}')[name]
+          Object.defineProperty(importer, name, { value, configurable: true })
+          return value
+        }
         module.exports = Object.create(new Proxy({}, { get }))`,
     }))
   },
 })
 
-/** What packages bring along and nobody here uses. */
-export const unusedParts = {
-  name: 'unused-parts',
+/** Leaves out modules that packages import and tsctl never runs. */
+export const withoutUnusedModules = {
+  name: 'without-unused-modules',
   setup(context) {
-    // The clients of etcd3 want this for streams, which have another way here.
+    // The RPC clients of etcd3 need `./util` only for streams, which use our own transport.
     context.onResolve({ filter: /^\.\/util$/ }, ({ importer }) => {
       return /etcd3.lib.rpc\.js$/.test(importer) ? { path: 'util', namespace: 'empty' } : undefined
     })
     context.onLoad({ filter: /.*/, namespace: 'empty' }, () => ({ contents: '' }))
-    // The door of this package has what generated code does not use, some 20 KB.
+    // The generated codecs use only the binary encoding; the package's entry point adds 20 KB.
     context.onResolve({ filter: /^@bufbuild\/protobuf\/wire$/ }, async () => {
       const wire = await context.resolve('./binary-encoding.js', {
         kind: 'import-statement',

@@ -6,13 +6,25 @@ import { execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import path from 'node:path'
 
-/** The commonest first: its code comes first. Those after the second line need the whole tool. */
+/**
+ * The most common commands come first, and so does their code. The first four use the fast path.
+ */
 const commands = [
-  ...['get k', 'put k v', 'get k -w json', 'del k', 'member list'],
-  ...['get k --sort-by=KEY', 'lease list'],
-  ...['get k --from-key', 'put k v --prev-kv', 'watch k --rev=1 --count=1'],
-  ...['endpoint health', 'put k --ignore-value', 'get k --user=root:password', 'lease grant 60'],
-  ...['endpoint status', 'user list', 'member list --write-out=table'],
+  'get k',
+  'put k v',
+  'del k',
+  'member list',
+  'get k --prefix',
+  'get k -w json',
+  'put k v --prev-kv',
+  'watch k --rev=1 --count=1',
+  'lease grant 60',
+  'lease list',
+  'endpoint health',
+  'get k --user=root:password',
+  'endpoint status',
+  'user list',
+  'member list --write-out=table',
 ]
 
 /** Runs `executable`, which leaves its notes in `folder`. The answer is their files. */

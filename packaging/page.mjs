@@ -31,7 +31,7 @@ async function pageText() {
 }
 
 /** Puts the texts into the place of src/page/assets.ts. */
-export const pageInside = {
+export const embeddedPage = {
   name: 'page-inside',
   setup(context) {
     context.onLoad({ filter: /src\/page\/assets\.ts$/ }, async () => {

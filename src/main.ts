@@ -307,10 +307,10 @@ function endBySignals(): void {
 }
 
 /** The process that this code runs in. Its streams are opened when they are asked for. */
-export function processIo(early?: Io['early']): Io {
+export function processIo(fastPathResult?: Io['fastPathResult']): Io {
   if (process.pid === 1) endBySignals()
   return {
-    early,
+    fastPathResult,
     get stdin() {
       return openedStdin()
     },

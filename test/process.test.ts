@@ -2,9 +2,11 @@
 // process shows: words that are no text, pipes that close, signals, an end that comes by itself.
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
 import path from 'node:path'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
+import { startEmbedded } from './support/embedded.js'
 import { describeWithEtcd, type RealEtcd, startRealEtcd } from './support/real-etcd.js'
 
 const root = path.join(import.meta.dirname, '..')
@@ -72,35 +74,30 @@ test('a closed standard output is quiet', async () => {
   expect(got).toMatchObject({ code: 0, stderr: '' })
 })
 
-test.each([
-  ['tsctl', 'tsctl version'],
-  ['server', 'tsctl server --help'],
-])('without a code cache of %s, or with a broken one, it works the same', async (name, line) => {
-  const cache = path.join(root, 'dist', `${name}.cjs.${process.versions.v8}.cache`)
-  const whole = readFileSync(cache)
-  try {
-    const withCache = await shell(line)
-    expect(withCache).toMatchObject({ code: 0, stderr: '' })
-    writeFileSync(cache, 'not a cache')
-    expect(await shell(line)).toEqual(withCache)
-    rmSync(cache)
-    expect(await shell(line)).toEqual(withCache)
-  } finally {
-    writeFileSync(cache, whole)
-  }
-})
+test.each(['version', 'server --help'])(
+  '`%s` prints the same with intact, damaged and missing code caches',
+  async (line) => {
+    const copy = mkdtempSync(path.join(tmpdir(), 'tsctl-caches-'))
+    onTestFinished(() => rmSync(copy, { recursive: true }))
+    for (const folder of ['bin', 'dist/cli']) {
+      cpSync(path.join(root, folder), path.join(copy, folder), { recursive: true })
+    }
+    const runCopy = () => shell(`'${process.execPath}' '${copy}/bin/tsctl.js' ${line}`)
+    const withCaches = await runCopy()
+    expect(withCaches).toMatchObject({ code: 0, stderr: '' })
+    const caches = path.join(copy, `dist/cli/cache-${process.versions.v8}`)
+    for (const name of readdirSync(caches)) writeFileSync(path.join(caches, name), 'not a cache')
+    expect(await runCopy()).toEqual(withCaches)
+    rmSync(caches, { recursive: true })
+    expect(await runCopy()).toEqual(withCaches)
+  },
+)
 
-test('the server is the same from either of the bundles that know it', async () => {
-  const fromItsOwn = await shell('tsctl server --help')
-  expect(fromItsOwn).toMatchObject({ code: 0, stderr: '' })
-  expect(await shell('tsctl --debug server --help')).toEqual(fromItsOwn)
-  const refusal = async (line: string) => {
-    const { code, stderr } = await shell(line)
-    return { code, ...JSON.parse(stderr), ts: undefined }
-  }
-  expect(await refusal('tsctl --debug server too much')).toEqual(
-    await refusal('tsctl server too much'),
-  )
+test('the build guards the same CSV cells as the source, whatever their characters', async () => {
+  await using server = await startEmbedded({ storage: 'memory' })
+  const script = `tsctl put a '£5' && tsctl put b '＝1+1' && tsctl get a c -w csv --columns value`
+  const { stdout } = await shell(script, server.endpoint)
+  expect(String(stdout).split(/\r?\n/).slice(3, 5)).toEqual(['"£5"', `"'＝1+1"`])
 })
 
 describeWithEtcd('against a real etcd', () => {

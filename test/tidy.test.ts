@@ -12,8 +12,9 @@ const rooms: Readonly<Record<string, readonly string[]>> = {
   index: ['client', 'platform', 'server', 'snapshot'],
   client: ['api', 'connection', 'keyspace', 'platform'],
   main: ['command-line', 'commands', 'platform'],
-  'head-start': ['api', 'command-line', 'connection', 'grpc', 'output', 'platform'],
-  executable: ['command-line', 'main', 'platform'],
+  'fast-path': ['api', 'command-line', 'connection', 'grpc', 'output', 'platform'],
+  executable: ['executable-cli', 'fast-path'],
+  'executable-cli': ['command-line', 'main', 'platform'],
   commands: [
     ...['api', 'backup', 'bucket', 'command-line', 'connection', 'keyspace', 'output', 'screen'],
     'snapshot',
@@ -58,6 +59,9 @@ const importExceptions: Readonly<Record<string, readonly string[]>> = {
 
   // Say what the system has against a file or a stream, in the words for that.
   'src/connection/tls.ts': ['platform'],
+  'src/connection/calls.ts': ['platform'],
+  'src/command-line/run.ts': ['platform'],
+  'src/command-line/fast-path-result.ts': ['grpc'],
   'src/command-line/contexts/edit.ts': ['platform'],
   'src/command-line/contexts/file.ts': ['platform'],
   'src/command-line/printing.ts': ['platform'],
@@ -202,7 +206,7 @@ interface Ban {
 }
 
 const isPlatform = ({ name }: SourceFile): boolean =>
-  /^src\/(main|executable|head-start\/head-start)\.ts$|^src\/(platform|page)\//.test(name)
+  /^src\/(main|executable-cli|fast-path\/start)\.ts$|^src\/(platform|page)\//.test(name)
 const never = (): boolean => false
 const notInTests = (file: SourceFile): boolean => !isSource(file) || isPlatform(file)
 
@@ -210,7 +214,7 @@ const bans: readonly Ban[] = [
   {
     what: /\bprocess\.exit\b/,
     why: 'it drops output that is not written yet; only the mains know when all is',
-    except: (file) => !isSource(file) || /^src\/(main|head-start\/head-start)\.ts$/.test(file.name),
+    except: (file) => !isSource(file) || /^src\/(main|fast-path\/start)\.ts$/.test(file.name),
   },
   { what: /\bconsole\./, why: 'only main writes', except: (file) => !isSource(file) },
   { what: /\bprocess\.(env|argv|std\w+)\b/, why: 'main passes these in', except: notInTests },

@@ -1,12 +1,11 @@
 // run.ts: the real CommandContext of one run: connections that are dialled late and closed at
 // the end, the format that --write-out names, the streams of the process. What the process gives
 // comes in as an argument, so that a test can run every command in its own process.
-import { setMaxListeners } from 'node:events'
+
 import type { Readable } from 'node:stream'
 import type { Bucket } from '../bucket/bucket.js'
 import { withBuckets } from '../bucket/place.js'
-import { newBriefChannel } from '../connection/brief-channel.js'
-import type { Connection, ConnectOptions, ConnectParts, connect } from '../connection/connect.js'
+import type { Connection, ConnectOptions, connect } from '../connection/connect.js'
 import type { OtherCluster } from '../keyspace/source-word.js'
 import { loadPaint } from '../output/ink.js'
 import {
@@ -18,11 +17,13 @@ import {
 } from '../output/result.js'
 import type { OutputStream } from '../platform/descriptor-output.js'
 import type { Files } from '../platform/files.js'
+import { allowManyListeners } from '../platform/listener-limit.js'
 import { connectOptions } from './connecting.js'
 import type { CommandContext, Machine } from './context.js'
 import type { CurrentContext } from './contexts/current.js'
 import type { DecodeFlags } from './decoding.js'
 import type { SrvRecord } from './discovery.js'
+import { type FastPathResult, withFastPathResult } from './fast-path-result.js'
 import type { GlobalOptions } from './global-flags.js'
 import type { Parsed } from './parse.js'
 import type { Printing } from './printing.js'
@@ -51,8 +52,8 @@ export interface Io extends Machine {
    * and to the server it looks the same.
    */
   readonly leavesConnections?: boolean
-  /** What the command will ask first has been asked already. */
-  readonly early?: ConnectParts['early']
+  /** The result of the command's request, if the fast path has already sent it. */
+  readonly fastPathResult?: FastPathResult | undefined
   /** Stands in for DNS in a test. */
   resolveSrv?(name: string): Promise<readonly SrvRecord[]>
   /** Stands in for the real connection in a test. */
@@ -89,7 +90,7 @@ export function newRun(
   const { printing, warn } = writing
   const ended = new AbortController()
   // Every call that is under way listens, and there may be any number of those.
-  setMaxListeners(0, ended.signal)
+  allowManyListeners(ended.signal)
   printing.closed.addEventListener('abort', () => ended.abort())
   const opened = new Set<Promise<Connection>>()
   let stopCatching: (() => void) | undefined
@@ -151,24 +152,23 @@ export function newRun(
 
   /** Of the cluster that the flags name: a token of one is none of another. */
   const sharedLogin = {}
-  /** Of the first connection. */
-  let { early } = io
+  /** Only the first connection receives the result of the fast path. */
+  let { fastPathResult } = io
   async function open(
     changes: Partial<ConnectOptions>,
     found: () => Promise<ConnectOptions> = settings,
   ): Promise<Connection> {
     await format()
     const options = { ...(await found()), ...changes }
-    const begun = early
-    early = undefined
+    const result = fastPathResult
+    fastPathResult = undefined
     const dial = io.connect ?? (await import('../connection/connect.js')).connect
     const opening = dial(options, {
       clock,
       random,
       env,
       lookup,
-      early: begun,
-      newBriefChannel,
+      through: result && ((channel) => withFastPathResult(channel, result)),
       // Who comes as somebody else goes elsewhere, as make-mirror does.
       sharedLogin: found === settings && !('user' in changes) ? sharedLogin : undefined,
       signal: ended.signal,

@@ -1,10 +1,11 @@
 // calls.ts: how a connection sends one call: what travels beside it, how often it is tried, when
 // its time is over and what its failure is called. Everything above deals in paths and bytes.
-import { setMaxListeners } from 'node:events'
+
 import { apiVersion } from '../api/version.js'
 import type { Channel, ClientStream } from '../grpc/channel.js'
 import { closingError } from '../grpc/status.js'
 import type { Clock } from '../platform/clock.js'
+import { allowManyListeners } from '../platform/listener-limit.js'
 import type { Random } from '../platform/random.js'
 import {
   answerTo,
@@ -129,7 +130,7 @@ class Caller implements Calls {
     this.random = parts.random
     this.#parts = parts
     this.#token = parts.token
-    setMaxListeners(0, this.#ending.signal) // as many as there are watches and pauses
+    allowManyListeners(this.#ending.signal) // as many as there are watches and pauses
     parts.signal?.addEventListener('abort', this.#follow)
     if (parts.signal?.aborted) this.#follow()
   }

@@ -1,7 +1,5 @@
 // channel.ts: from the settings of a connection to its channel: endpoints, TLS files, limits.
-import type { Channel, Judge, TlsOptions } from '../grpc/channel.js'
-import type { EarlyCall } from '../grpc/early-call.js'
-import type { TlsFiles } from '../grpc/trusted-dial.js'
+import { type Channel, type Judge, openChannel, type TlsOptions } from '../grpc/channel.js'
 import type { ConnectOptions, ConnectParts, TlsSettings } from './connection.js'
 import { isTlsSet, parseEndpoints } from './endpoints.js'
 import { ConnectionError } from './errors.js'
@@ -23,17 +21,10 @@ export async function channelOf(
   parts: ConnectParts,
 ): Promise<OpenedChannel> {
   const { tls, maxSendBytes, maxReceiveBytes, keepaliveTimeMs, keepaliveTimeoutMs } = options
-  const { clock, random, lookup, newBriefChannel } = parts
+  const { clock, random, lookup } = parts
   const { addresses, secure, problems } = parseEndpoints(options.endpoints, tls)
-  const files = secure ? plainFiles(tls) : undefined
-  const isPlain = secure ? files !== undefined : !isTlsSet(tls)
-  const isBrief = isPlain && addresses.length === 1 && !lookup
-  const brief = isBrief ? newBriefChannel : undefined
-  // Once, for all channels that are opened: a file may be a pipe.
-  let read: Promise<TlsOptions> | undefined
-  const filesRead = () => (read ??= readFiles(tls))
-  // Also where the scheme says http: a bad file is a mistake either way.
-  if (brief === undefined) await filesRead()
+  // The files are read even for an http:// endpoint, because a bad file is a mistake either way.
+  const files = await readFiles(tls)
   const sendMaxBytes = maxSendBytes || sendMaxBytesDefault
   const receiveMaxBytes = maxReceiveBytes || receiveMaxBytesDefault
   if (maxSendBytes > 0 && maxReceiveBytes > 0 && sendMaxBytes > receiveMaxBytes) {
@@ -43,39 +34,23 @@ export async function channelOf(
     )
   }
   const found = { problems, endpointCount: addresses.length }
-  const [address] = addresses
-  if (address === undefined) return { channel: undefined, ...found }
+  if (addresses.length === 0) return { channel: undefined, ...found }
 
-  const open = async (early?: EarlyCall): Promise<Channel> => {
-    const trusted = secure ? await trusting(await filesRead(), parts) : undefined
-    const { openChannel } = await import('../grpc/channel.js')
-    return openChannel({
-      addresses,
-      isSpread: options.isSpread === true,
-      ...(trusted && { tls: trusted }),
-      renewedTls: trusted && parts.renewingTls?.(tls, trusted),
-      ...{ sendMaxBytes, receiveMaxBytes, keepaliveTimeoutMs, clock, random, lookup, early },
-      keepaliveTimeMs: keepaliveTimeMs > 0 ? Math.max(keepaliveTimeMs, keepaliveTimeMsMin) : 0,
-      ...(options.givesUp && { judge: judgeFor(trusted, parts) }),
-    })
-  }
-  const { early: begun } = parts
-  const channel =
-    brief?.({ address, clock, tls: files, sendMaxBytes, receiveMaxBytes, begun, open }) ??
-    (await open(begun))
+  const trusted = secure ? await trusting(files, parts) : undefined
+  const channel = openChannel({
+    addresses,
+    isSpread: options.isSpread === true,
+    ...(trusted && { tls: trusted }),
+    renewedTls: trusted && parts.renewingTls?.(tls, trusted),
+    ...{ sendMaxBytes, receiveMaxBytes, keepaliveTimeoutMs, clock, random, lookup },
+    keepaliveTimeMs: keepaliveTimeMs > 0 ? Math.max(keepaliveTimeMs, keepaliveTimeMsMin) : 0,
+    ...(options.givesUp && { judge: judgeFor(trusted, parts) }),
+  })
   return { channel: parts.through?.(channel) ?? channel, ...found }
 }
 
 const readFiles = async (tls: TlsSettings): Promise<TlsOptions> =>
   isTlsSet(tls) ? (await import('./tls.js')).readTls(tls) : {}
-
-/** Where the settings are only files, as mostly: those that an early call can do with. */
-function plainFiles(tls: TlsSettings): TlsFiles | undefined {
-  const { cacert, cert, key, serverName, insecureSkipVerify } = tls
-  const isPair = cert === undefined ? key === undefined : !!cert && !!key
-  const isPlain = isPair && serverName === undefined && !insecureSkipVerify
-  return cacert && isPlain ? { cacert, cert, key } : undefined
-}
 
 const judgeFor =
   (tls: TlsOptions | undefined, { clock, lookup }: ConnectParts): Judge =>

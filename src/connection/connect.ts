@@ -63,10 +63,6 @@ function newConnection(
   { dialTimeoutMs, guard }: Pick<ConnectOptions, 'dialTimeoutMs'> & { guard: Guard | undefined },
 ): Connection {
   const callable = newCallable(calls)
-  const withStreams = async (): Promise<Calls> => {
-    await channel?.prepare?.()
-    return calls
-  }
   // Each when it is asked for, for few are. codecs.ts says which types they have here.
   const client = (Client: new (on: ICallable<never>) => unknown) => new Client(callable) as never
   return {
@@ -91,31 +87,29 @@ function newConnection(
       return calls.unary(methodPath('KV', 'range'), bytes, 'read', options)
     },
     async manyRanges(requests, options) {
-      return (await import('./server-stream.js')).manyRanges(await withStreams(), requests, options)
+      return (await import('./server-stream.js')).manyRanges(calls, requests, options)
     },
     async *rangeStream(range, options) {
       const { rangePieces } = await import('./server-stream.js')
-      yield* rangePieces(await withStreams(), { range, endpointCount }, options)
+      yield* rangePieces(calls, { range, endpointCount }, options)
     },
     watch: (create, options) =>
-      lateWatch(async () =>
-        (await import('./watch-stream.js')).newWatch(await withStreams(), create, options),
-      ),
+      lateWatch(async () => (await import('./watch-stream.js')).newWatch(calls, create, options)),
     async *pastEvents(span, options) {
       const { pastEvents } = await import('./past-events.js')
-      yield* pastEvents(await withStreams(), span, options)
+      yield* pastEvents(calls, span, options)
     },
     async changeStream(options) {
-      return (await import('./change-stream.js')).openChangeStream(await withStreams(), options)
+      return (await import('./change-stream.js')).openChangeStream(calls, options)
     },
     async *keepAlive(leaseId, { once, ...options } = {}) {
       const { keptAlive, renewedOnce } = await import('./lease-keeper.js')
-      if (once) yield await renewedOnce(await withStreams(), leaseId, options)
-      else yield* keptAlive(await withStreams(), leaseId, { ...options, dialTimeoutMs })
+      if (once) yield await renewedOnce(calls, leaseId, options)
+      else yield* keptAlive(calls, leaseId, { ...options, dialTimeoutMs })
     },
     async *snapshot(options) {
       const { snapshotPieces } = await import('./server-stream.js')
-      yield* snapshotPieces(await withStreams(), endpointCount, options)
+      yield* snapshotPieces(calls, endpointCount, options)
     },
     clock: calls.clock,
     get lastConnectError() {

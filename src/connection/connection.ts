@@ -11,10 +11,8 @@ import type {
 } from '../api/gen/rpc.js'
 import type { Change } from '../api/pair.js'
 import type { Channel, TlsOptions } from '../grpc/channel.js'
-import type { EarlyCall } from '../grpc/early-call.js'
 import type { Clock } from '../platform/clock.js'
 import type { Random } from '../platform/random.js'
-import type { BriefSettings } from './brief-channel.js'
 import type { CallOptions, SharedLogin } from './calls.js'
 import type { ChangeStream, ChangeStreamOptions } from './change-stream.js'
 import type {
@@ -80,12 +78,8 @@ export interface ConnectParts {
   env?: Environment | undefined
   /** Stands in for the machine's way from a host name to an address. */
   lookup?: LookupFunction | undefined
-  /** The first call, made before there was a connection. */
-  early?: EarlyCall | undefined
   /** The same for all connections to a cluster as one user, which then log in once. */
   sharedLogin?: SharedLogin | undefined
-  /** Of a process that mostly asks once or twice and ends: see brief-channel.ts. */
-  newBriefChannel?: ((settings: BriefSettings) => Channel) | undefined
   /** For programs that outlive a certificate: see tls.ts. */
   renewingTls?: (tls: TlsSettings, first: TlsOptions) => () => TlsOptions
   /** Stands between the connection and its channel, to see what is sent. */

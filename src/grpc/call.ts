@@ -21,8 +21,8 @@ const timerMsMax = 2 ** 31 - 1
 
 /**
  * A server cancels a call at the deadline, too. For the caller it is the same end, whoever comes
- * first. The server may be early by what it took to load the client behind an early call, which on
- * a busy machine is most of a second; but never by more than half of the time that it was given.
+ * first. The server's timer may fire earlier than ours by up to this much, but never by more than
+ * half of the time that the call was given.
  */
 const clockDifferenceMs = 1000
 

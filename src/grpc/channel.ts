@@ -29,8 +29,6 @@ export interface ChannelOptions extends Omit<DialerOptions, 'isSpread' | 'tls' |
 export interface Channel {
   /** One request, one answer. Waits for a connection until its deadline. */
   unary(path: string, request: Uint8Array, options?: CallOptions): Promise<Buffer>
-  /** Of a channel that is opened late: to be awaited before stream(). */
-  prepare?(): Promise<void>
   /** Any of the streaming kinds: write() and end() say when the requests are over. */
   stream(path: string, options?: CallOptions): ClientStream
   /** Why no address could be reached, for a person to read. */
@@ -65,7 +63,6 @@ export function openChannel(options: ChannelOptions): DialingChannel {
     random,
     judge: options.judge,
     lookup: options.lookup,
-    early: options.early,
     ...keepalive,
   })
   const parts = { sendMaxBytes, receiveMaxBytes, dialer, clock }

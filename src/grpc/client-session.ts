@@ -10,7 +10,6 @@ import type { LookupFunction } from 'node:net'
 import type { Clock } from '../platform/clock.js'
 import { type Address, addressText } from './address.js'
 import { type ClientSocket, dial } from './dial.js'
-import type { EarlyCall } from './early-call.js'
 import { ClientConnection } from './h2/client-connection.js'
 import type { HeaderField } from './h2/literals.js'
 import { putOnSocket } from './h2/socket.js'
@@ -19,7 +18,6 @@ import { callFields, connectionFields, type RequestHead } from './header-fields.
 import { KeepAlive } from './keepalive.js'
 import type { SecureDialer } from './secure-dial.js'
 import { Silence, type Waiting } from './silence.js'
-import { takenSocket } from './taken-socket.js'
 
 /**
  * Per call. It is also the bound on what a slow reader makes this process hold, and what a large
@@ -42,8 +40,6 @@ export interface ConnectionOptions {
   readonly keepaliveTimeoutMs: number
   /** Finds the address of a host. Default: the machine's. */
   readonly lookup?: LookupFunction | undefined
-  /** Was sent before there was a channel: the first connection is the one that it is on. */
-  readonly early?: EarlyCall | undefined
   /** Whether calls have anywhere else to go when the peer is silent. */
   readonly hasOthers: boolean
 }
@@ -85,9 +81,8 @@ export class ClientSession {
     this.address = options.address
     this.name = addressText(options.address)
     this.#fields = connectionFields(options.address, options.tls === undefined ? 'http' : 'https')
-    const taken = takenSocket(options.early)
-    const secure = taken ? undefined : options.tls?.connect(options.address, options.clock.wall())
-    const socket: ClientSocket = taken ?? secure?.socket ?? dial(options.address, options.lookup)
+    const secure = options.tls?.connect(options.address, options.clock.wall())
+    const socket: ClientSocket = secure?.socket ?? dial(options.address, options.lookup)
     this.#socket = socket
     this.#keepAlive = new KeepAlive({
       clock: options.clock,

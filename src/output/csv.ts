@@ -70,7 +70,10 @@ const exactText = (text: string): string => (control.test(text) ? quoted(text) :
 const exactBytes = (bytes: Uint8Array): string =>
   isUtf8(bytes) ? exactText(bufferOf(bytes).toString()) : quoted(bytes)
 
-/** How formulas begin, in every width, also behind blanks, quotes and invisible characters. */
+/**
+ * Matches the start of a spreadsheet formula, including the full-width and small forms of its
+ * signs, and also after whitespace, quotes and invisible characters.
+ */
 const formula = /^(?:[\t\r]|[\s\p{Cf}"'`“”‘’]*[=+\-@＝＋－＠﹦﹢﹣﹫−])/u
 
 const guarded = (text: string): string => (formula.test(text) ? `'${text}` : text)

@@ -45,7 +45,7 @@ test.each([
 })
 
 test('an error that a program does not catch is told with a short line of source', async () => {
-  const { doors } = await import(path.join(root, 'packaging/doors.mjs'))
+  const { doors } = await import(path.join(root, 'packaging/entry-points.mjs'))
   for (const [name, { importOnly }] of Object.entries<{ importOnly?: boolean }>(doors)) {
     for (const extension of importOnly ? ['js'] : ['js', 'cjs']) {
       const lines = readFileSync(path.join(root, `dist/${name}.${extension}`), 'utf8').split('\n')

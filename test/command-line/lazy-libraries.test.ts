@@ -6,7 +6,7 @@ import { expect, test } from 'vitest'
 
 const { metafile } = await build({
   absWorkingDir: path.join(import.meta.dirname, '../..'),
-  entryPoints: ['src/main.ts', 'src/head-start/begin.ts'],
+  entryPoints: ['src/main.ts', 'src/fast-path/start.ts'],
   outdir: 'unused',
   bundle: true,
   write: false,
@@ -46,5 +46,5 @@ test('a table for a pipe needs only cli-table3', () => {
 
 test('the fast path does not import commander', () => {
   expect(staticImports(['src/main.ts'])).toContain('commander')
-  expect(staticImports(filesMatching(/^src\/head-start\//))).not.toContain('commander')
+  expect(staticImports(filesMatching(/^src\/fast-path\//))).not.toContain('commander')
 })

@@ -39,7 +39,7 @@ export interface Surroundings {
   resolveSrv?: Io['resolveSrv']
   lookup?: Io['lookup']
   program?: ProgramName
-  early?: Io['early']
+  fastPathResult?: Io['fastPathResult']
 }
 
 /** Instead of 5 and 2 seconds, for a command that a server answers, however busy the machine is. */
@@ -64,7 +64,7 @@ export async function run(argv: readonly string[], around: Surroundings = {}): P
     random: systemRandom,
     files: around.files ?? systemFiles,
     program: around.program ?? 'tsctl',
-    early: around.early,
+    fastPathResult: around.fastPathResult,
     onInterrupt: () => () => undefined,
     stayAwake: () => () => undefined,
     resolveSrv: around.resolveSrv ?? (async () => []),

@@ -1,6 +1,6 @@
 // What a person at a terminal is told where there is nothing to see, and nobody else.
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { runPlain } from '../head-start/run-plain.js'
+import { runWithFastPath } from '../fast-path/run.js'
 import { type Embedded, startEmbedded } from '../support/embedded.js'
 import { liveRun } from './live-run.js'
 import { run } from './run.js'
@@ -24,8 +24,10 @@ test('a get that finds nothing says so to a person alone', async () => {
   expect((await get(['none'], { terminal, program: 'etcdctl' })).stderr).toBe('')
   expect((await get(['none', '-w', 'json'], { terminal })).stderr).toBe('')
   // Without the tool nobody could say it.
-  expect((await runPlain(['get', 'none'], { env })).hasTool).toBe(false)
-  expect((await runPlain(['get', 'none'], { env, isWatched: true })).hasTool).toBe(true)
+  expect((await runWithFastPath(['get', 'none'], { env })).usedFullCli).toBe(false)
+  expect((await runWithFastPath(['get', 'none'], { env, isInteractive: true })).usedFullCli).toBe(
+    true,
+  )
 })
 
 test('watch, lock and elect say that they wait', async () => {

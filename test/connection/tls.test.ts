@@ -5,7 +5,6 @@ import { mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { type BriefSettings, newBriefChannel } from '../../src/connection/brief-channel.js'
 import { channelOf } from '../../src/connection/channel.js'
 import type { TlsSettings } from '../../src/connection/connect.js'
 import { readTls } from '../../src/connection/tls.js'
@@ -45,26 +44,17 @@ test('the files are read and the other settings kept', async () => {
   expect(await readTls({ ...none, insecureTransport: false })).toEqual({})
 })
 
-test('a pipe is read once, however many channels a command opens', async () => {
+test('a certificate file can be a pipe', async () => {
   const pipe = inDir('pipe')
   execFileSync('mkfifo', [pipe])
   const endpoints = [`https://127.0.0.1:${await rawServer(() => {})}`]
-  const given: BriefSettings[] = []
-  await channelOf(
+  const opening = channelOf(
     { ...defaults, endpoints, tls: { ...none, cacert: pipe } },
-    {
-      clock: systemClock,
-      random: systemRandom,
-      newBriefChannel(settings) {
-        given.push(settings)
-        return newBriefChannel(settings)
-      },
-    },
+    { clock: systemClock, random: systemRandom },
   )
-  const opening = Promise.all(given.flatMap(({ open }) => [open(), open()]))
-  const [channels] = await Promise.all([opening, writeFile(pipe, await readFile(ca))])
-  expect(channels).toHaveLength(2)
-  await Promise.all(channels.map((channel) => channel.close()))
+  const [{ channel }] = await Promise.all([opening, writeFile(pipe, await readFile(ca))])
+  expect(channel).toBeDefined()
+  await channel?.close()
 })
 
 test('a certificate behind other blocks is found', async () => {

@@ -119,7 +119,7 @@ describe('an answer that is', () => {
 
 test.each([
   ['a little more by its clock', 4999],
-  ['or by the time that an early call was ahead', 4100],
+  ['or by most of a second', 4100],
 ])('a cancel from the server at the deadline is the deadline: %s', async (_why, passedMs) => {
   const arrived = gate<ServerHttp2Stream>()
   const { address } = await bareServer(arrived.open)

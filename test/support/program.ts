@@ -12,8 +12,8 @@ export const binary = process.env.TSCTL_BINARY
 /** The words that come before a command. The build must be there: `npm test` makes it first. */
 export function programWords(): readonly string[] {
   if (binary !== undefined) return [binary]
-  if (!existsSync(path.join(checkout, 'dist/tsctl.cjs'))) {
-    throw new Error('dist/tsctl.cjs is missing: run `npm run build` first')
+  if (!existsSync(path.join(checkout, 'dist/index.js'))) {
+    throw new Error('dist/ is missing: run `npm run build` first')
   }
   return [process.execPath, path.join(checkout, 'bin/tsctl.js')]
 }

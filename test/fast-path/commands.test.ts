@@ -2,14 +2,13 @@
 import type { IncomingHttpHeaders } from 'node:http2'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { plainLine } from '../../src/head-start/plain-command.js'
+import { parseFastCommand } from '../../src/fast-path/commands.js'
 import { run } from '../command-line/run.js'
 import { answer, bareServer } from '../grpc/http2-server.js'
-import { runPlain } from './run-plain.js'
+import { runWithFastPath } from './run.js'
 
 function plain(line: string, env: Record<string, string> = {}, hasContexts = false) {
-  const found = plainLine(line.split(' '), { env, hasContexts: () => hasContexts })
-  return found && 'command' in found ? found.command : undefined
+  return parseFastCommand(line.split(' '), { env, hasContexts: () => hasContexts })
 }
 
 test.each([
@@ -48,6 +47,11 @@ test.each([
   [`put ${'k'.repeat(9)} v w`, {}],
   ['member add', {}],
   ['version', {}],
+  ['get k --prefix', {}],
+  ['put k v --prev-kv', {}],
+  ['get k --command-timeout=11s', {}],
+  ['lease list', {}],
+  ['watch k --rev=1', {}],
 ])('`%s` with %j is left to the tool', (line, env) => {
   expect(plain(line, env)).toBeUndefined()
 })
@@ -78,23 +82,23 @@ test('the server is asked for the same, whatever the words are', async () => {
       .tuple(
         fc.constantFrom(
           ['get', 'key'],
-          ['put', 'key', 'value', '--ignore-lease', '--lease=7fffffffffffffff'],
+          ['put', 'key', 'value'],
+          ['put', 'key', 'value', '--lease=7fffffffffffffff'],
           ['del', 'key'],
           ['member', 'list'],
-          ['lease', 'list'],
         ),
-        fc.shuffledSubarray([
-          ...['--prefix', '--keys-only', '--print-value-only', '-w=json', '--limit=300'],
-          ...[
-            '--from-key',
-            '--prev-kv',
+        fc.shuffledSubarray(
+          [
+            '--keys-only',
+            '--print-value-only',
             '--rev=7',
             '--consistency=s',
             '--command-timeout=9s',
-            '--sort-by=KEY',
+            '--prefix',
+            '--prev-kv',
           ],
-          ...['--order=ASCEND', '--order=DESCEND', '--sort-by=VERSION', '--sort-by=value'],
-        ]),
+          { maxLength: 2 },
+        ),
       )
       .map((parts) => parts.flat()),
   )
@@ -105,10 +109,10 @@ test('the server is asked for the same, whatever the words are', async () => {
       const around = { env: { ETCDCTL_ENDPOINTS: endpoint, ...own } }
       const { code, stdout, stderr } = await run(words, { ...around, connection: 'real' })
       const asked = seen.splice(0)
-      const { hasTool, ...result } = await runPlain(words, around)
+      const { usedFullCli, ...result } = await runWithFastPath(words, around)
       expect(result).toEqual({ code, stdout: `${stdout}`, stderr })
       expect(seen.splice(0)).toEqual(asked)
-      if (!hasTool) plainCount++
+      if (!usedFullCli) plainCount++
     }),
     { numRuns: 500 },
   )

@@ -1,5 +1,5 @@
-// doors.mjs: what programs import from the package. A door is one line in the table below and one
-// entry in the exports of package.json; its types are made by declarations.mjs.
+// entry-points.mjs: what programs import from the package. A door is one line in the table below
+// and one entry in the exports of package.json; its types are made by declarations.mjs.
 //
 //   index.ts     ──►  dist/index.js   for import     dist/types/index.d.mts
 //                     dist/index.cjs  for require()  dist/types/index.d.ts
@@ -10,6 +10,7 @@
 // Lines are short: when a program does not catch an error, Node prints the line that threw it.
 import path from 'node:path'
 import { build } from 'esbuild'
+import { root } from './options.mjs'
 
 /** Source by name. `importOnly`: require() of it could not work. */
 export const doors = {
@@ -25,7 +26,7 @@ export const doors = {
 const worker = 'src/server/library/worker.ts'
 
 /** Packages that the user has to have: a client for the library, the test runner of a test. */
-export const usersPackages = {
+export const peerDependenciesExternal = {
   name: 'users-packages',
   setup(context) {
     context.onResolve({ filter: /^(etcd3|vitest)$/ }, ({ path: name }) => {
@@ -34,7 +35,7 @@ export const usersPackages = {
   },
 }
 
-const doorsApart = (root, extension) => ({
+const doorsApart = (extension) => ({
   name: 'doors-apart',
   setup(context) {
     context.onResolve({ filter: /^\..*\.js$/ }, ({ path: id, resolveDir }) => {
@@ -46,14 +47,14 @@ const doorsApart = (root, extension) => ({
 })
 
 /** Builds all doors into `outdir`. `esm` and `cjs` are the options of esbuild for either form. */
-export async function buildDoors({ root, outdir, esm, cjs }) {
+export async function buildEntryPoints({ outdir, esm, cjs }) {
   const one = (name, source, [extension, options]) =>
     build({
       ...options,
       lineLimit: 120,
       entryPoints: [source],
       outfile: path.join(outdir, `${name}.${extension}`),
-      plugins: [usersPackages, doorsApart(root, extension)],
+      plugins: [peerDependenciesExternal, doorsApart(extension)],
     })
   const builds = Object.entries(doors).flatMap(([name, { source, importOnly }]) => [
     one(name, source, ['js', esm]),

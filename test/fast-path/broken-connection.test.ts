@@ -4,7 +4,7 @@ import { expect, test } from 'vitest'
 import { run } from '../command-line/run.js'
 import { startCuttingProxy } from '../support/cutting-proxy.js'
 import { startEmbedded } from '../support/embedded.js'
-import { runPlain } from './run-plain.js'
+import { runWithFastPath } from './run.js'
 
 test('a put is stored once, wherever its connection breaks', async () => {
   await using server = await startEmbedded({ storage: 'memory' })
@@ -26,7 +26,7 @@ test('a put is stored once, wherever its connection breaks', async () => {
   for (let bytes = 1; bytes < 200; bytes++) {
     limitBytes = bytes
     const key = `cut after ${bytes}`
-    const { code } = await runPlain(['put', key, 'v', `--endpoints=127.0.0.1:${proxy.port}`])
+    const { code } = await runWithFastPath(['put', key, 'v', `--endpoints=127.0.0.1:${proxy.port}`])
     const version = await versionOf(key)
     expect({ key, isOnce: version <= 1, isTrue: code !== 0 || version === 1 }).toEqual({
       key,

@@ -1,5 +1,5 @@
-// member-list.ts: what `member list` prints. The answer is read from its bytes, because the code
-// that decodes messages takes longer to load than the whole call.
+// Formats the output of `member list` on the fast path. The response is read from its bytes,
+// because loading the generated message codecs takes longer than the whole call.
 import type { Member } from '../api/gen/rpc.js'
 import { readVarint64 } from '../api/varint.js'
 import { type FieldSpan, fieldAt } from '../api/wire.js'
@@ -10,21 +10,22 @@ const membersTag = 0x12
 
 const tag = { id: 0x08, name: 0x12, peerUrls: 0x1a, clientUrls: 0x22, isLearner: 0x28 } as const
 
-export function memberLines(message: Buffer): Buffer {
+/** Returns one line for each member of an encoded MemberListResponse. */
+export function formatMemberList(message: Buffer): Buffer {
   const field: FieldSpan = { tag: 0, from: 0, to: 0 }
   let lines = ''
-  for (let at = 0; at < message.length; at = field.to) {
-    fieldAt(message, at, message.length, field)
-    if (field.tag === membersTag) lines += rowLine(memberColumns, memberIn(message, field))
+  for (let offset = 0; offset < message.length; offset = field.to) {
+    fieldAt(message, offset, message.length, field)
+    if (field.tag === membersTag) lines += rowLine(memberColumns, decodeMember(message, field))
   }
   return Buffer.from(lines)
 }
 
-function memberIn(message: Buffer, { from, to }: FieldSpan): Member {
+function decodeMember(message: Buffer, { from, to }: FieldSpan): Member {
   const member: Member = { ID: '0', name: '', peerURLs: [], clientURLs: [], isLearner: false }
   const field: FieldSpan = { tag: 0, from: 0, to: 0 }
-  for (let at = from; at < to; at = field.to) {
-    fieldAt(message, at, to, field)
+  for (let offset = from; offset < to; offset = field.to) {
+    fieldAt(message, offset, to, field)
     const text = (): string => message.toString('utf8', field.from, field.to)
     const number = (): bigint => BigInt.asUintN(64, readVarint64(message, field.from, field.to))
     if (field.tag === tag.id) member.ID = String(number())

@@ -8,7 +8,7 @@ import { expect, test } from 'vitest'
 import { RangeResponse } from '../../src/api/gen/rpc.js'
 import { serve } from '../grpc/ends.js'
 import { programWords } from '../support/program.js'
-import { runPlain } from './run-plain.js'
+import { runWithFastPath } from './run.js'
 
 const tls = path.join(import.meta.dirname, '../../fixtures/tls')
 const chain = (name: string): string => path.join(tls, 'chain', `${name}.crt`)
@@ -100,8 +100,11 @@ test('a client with a certificate needs no tool', async () => {
   const { port } = await serverThatShows(pem(file('server.crt')), more)
   const env = { ETCDCTL_CACERT: file('ca.crt'), ETCDCTL_ENDPOINTS: `localhost:${port}` }
   const words = ['get', 'k', '--cert', file('client.crt'), `--key=${file('client.key')}`]
-  expect(await runPlain(words, { env })).toMatchObject({ stdout: 'k\nv\n', hasTool: false })
-  const missing = await runPlain(['get', 'k', '--cert=none', '--key=none'], { env })
+  expect(await runWithFastPath(words, { env })).toMatchObject({
+    stdout: 'k\nv\n',
+    usedFullCli: false,
+  })
+  const missing = await runWithFastPath(['get', 'k', '--cert=none', '--key=none'], { env })
   expect(missing).toMatchObject({
     code: 128,
     stderr: expect.stringContaining('open none: no such file'),

@@ -1,0 +1,57 @@
+// Splits a command line for the fast path. Only unambiguous spellings are accepted; everything else
+// is left to the parser of the full CLI.
+
+/** The flags with a value that the fast path understands. */
+const valueFlags = [
+  'endpoints',
+  'cacert',
+  'cert',
+  'key',
+  'command-timeout',
+  'rev',
+  'consistency',
+  'lease',
+] as const
+
+const booleanFlags = ['print-value-only', 'keys-only'] as const
+
+export type FlagName = (typeof valueFlags)[number] | (typeof booleanFlags)[number]
+
+export interface SimpleArguments {
+  /** The command name and its arguments. */
+  readonly positionals: readonly string[]
+  /** The value of each flag that was given. A boolean flag has the value `true`. */
+  readonly flags: ReadonlyMap<FlagName, string>
+}
+
+/** A key and a value of this many characters fit into one HTTP/2 frame together. */
+const argumentLengthMax = 2048
+
+/** Returns undefined if the command line needs the full parser. */
+export function splitArguments(args: readonly string[]): SimpleArguments | undefined {
+  const positionals: string[] = []
+  const flags = new Map<FlagName, string>()
+  for (let index = 0; index < args.length; index++) {
+    const arg = args[index] ?? ''
+    // Node puts the replacement character in the place of bytes that are not UTF-8.
+    if (arg === '' || arg.length > argumentLengthMax || arg.includes('\ufffd')) return undefined
+    if (!arg.startsWith('-')) {
+      positionals.push(arg)
+      continue
+    }
+    const booleanFlag = booleanFlags.find((name) => arg === `--${name}`)
+    if (booleanFlag !== undefined) {
+      // Before the command name, pflag would take the next argument for the value of this flag.
+      if (positionals.length === 0) return undefined
+      flags.set(booleanFlag, 'true')
+      continue
+    }
+    const equals = arg.indexOf('=')
+    const flag = equals < 0 ? arg : arg.slice(0, equals)
+    const name = valueFlags.find((candidate) => flag === `--${candidate}`)
+    const value = equals < 0 ? args[++index] : arg.slice(equals + 1)
+    if (name === undefined || !value || flags.has(name)) return undefined
+    flags.set(name, value)
+  }
+  return { positionals, flags }
+}
