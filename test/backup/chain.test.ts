@@ -257,8 +257,10 @@ test('a file that was cut, and one of a later format, are told', async () => {
   await handle.close()
   expect((await readChain(store)).problems).toEqual([`${name} has ${size - 1} bytes of ${size}`])
   await expect(contentAt(store, 4)).rejects.toThrow(`backup /backup/${name} at`)
-  const later = { history, cluster, after: 4, format: 2 }
-  await writer.begin(later)
+  const header = Buffer.from(JSON.stringify({ format: 2, history, cluster, after: 4 }))
+  const later = await writer.create('changes')
+  await later.append(encodeFrame(frameKind.begin, 0, [header]))
+  await later.close()
   await writer.close()
   await expect(readChain(store)).rejects.toThrow('was written by a newer tsctl')
 })
