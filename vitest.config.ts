@@ -7,8 +7,8 @@ import { BaseSequencer, type TestSpecification } from 'vitest/node'
  */
 const longest = [
   'conformance/golden.test.ts',
-  'page/page.test.ts',
-  'connection/diagnosis.test.ts',
+  'web/page.test.ts',
+  'diagnosis/diagnosis.test.ts',
   'conformance/golden-etcdctl.test.ts',
   'conformance/mixed-cluster.test.ts',
   'docs/commands.test.ts',
@@ -16,7 +16,7 @@ const longest = [
   'conformance/directory.test.ts',
   'conformance/cluster.test.ts',
   'simulation/simulation.test.ts',
-  'server/library/cluster.test.ts',
+  'test-server/cluster.test.ts',
   'conformance/snapshot-matrix.test.ts',
   'conformance/tutorial.test.ts',
   'package.test.ts',
@@ -26,7 +26,7 @@ const longest = [
   'server/full-memory.test.ts',
   'commands/check.test.ts',
   'conformance/cluster-chaos.test.ts',
-  'page/members.test.ts',
+  'web/members.test.ts',
   'server/recovery/etcd-directory.test.ts',
   'client/frozen.test.ts',
   'conformance/cluster-partition.test.ts',

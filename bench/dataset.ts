@@ -1,6 +1,6 @@
 // dataset.ts: puts many keys into a server before something is measured on them: a hundred keys a
 // transaction, a few transactions at a time.
-import { connect } from '../src/index.js'
+import { connect } from '../src/sdk/index.js'
 
 const keysATransaction = 100
 const transactionsInFlight = 8

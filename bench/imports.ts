@@ -5,8 +5,8 @@
 // be. Both get a tenth of the keys, and their time counts ten times.
 import { once } from 'node:events'
 import path from 'node:path'
-import { RangeRequest } from '../src/api/gen/rpc.js'
-import { type Connection, connect } from '../src/index.js'
+import { RangeRequest } from '../src/protocol/etcd/gen/rpc.js'
+import { type Connection, connect } from '../src/sdk/index.js'
 import { fill } from './dataset.js'
 import { compared } from './figures.js'
 import type { Bench } from './parts.js'

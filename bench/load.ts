@@ -10,7 +10,7 @@ import {
   PutRequest,
   RangeRequest,
   TxnRequest,
-} from '../src/api/gen/rpc.js'
+} from '../src/protocol/etcd/gen/rpc.js'
 import { RawClient } from './raw-client.js'
 
 export type LoadKind = 'put' | 'range' | 'txn'

@@ -5,7 +5,7 @@
 //
 // Not for anything but measuring: no TLS, requests of at most one frame, any refusal is fatal.
 import net from 'node:net'
-import { Rising } from '../src/grpc/rising.js'
+import { Rising } from '../src/protocol/grpc/rising.js'
 
 const frameType = { data: 0, headers: 1, reset: 3, settings: 4, ping: 6, goaway: 7, window: 8 }
 const flag = { endStream: 1, ack: 1, endHeaders: 4 }

@@ -6,7 +6,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import net from 'node:net'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
-import { PutRequest } from '../src/api/gen/rpc.js'
+import { PutRequest } from '../src/protocol/etcd/gen/rpc.js'
 import { type Program, start, tsctl } from './processes.js'
 import { RawClient } from './raw-client.js'
 

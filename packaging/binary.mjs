@@ -61,16 +61,11 @@ const otherForms = {
     // Its heap has no limit of its own. What it gives for one is ten times what is in use.
     context.onResolve({ filter: /^node:v8$/ }, () => ({ path: 'v8', namespace: 'v8' }))
     context.onLoad({ filter: /.*/, namespace: 'v8' }, () => ({ contents: heapOfMachine }))
-    const names = ['grpc/dial', 'grpc/secure-dial', 'fast-path/pem-file', 'grpc/h2/turn']
-    const all = [
-      ...names,
-      'platform/own-output',
-      'platform/listener-limit',
-      'command-line/contexts/existing',
-    ]
-    const others = new RegExp(`src/(${all.join('|')})\\.ts$`)
-    context.onLoad({ filter: others }, ({ path: file }) => {
-      return { contents: `export * from './${path.basename(file, '.ts')}-bun.js'`, loader: 'ts' }
+    // A file `x-bun.ts` replaces the file `x.ts` beside it.
+    context.onLoad({ filter: /\.ts$/ }, ({ path: file }) => {
+      const variant = `${path.basename(file, '.ts')}-bun`
+      const hasVariant = fs.existsSync(path.join(path.dirname(file), `${variant}.ts`))
+      return hasVariant ? { contents: `export * from './${variant}.js'`, loader: 'ts' } : undefined
     })
   },
 }
@@ -105,7 +100,7 @@ function bundle(outdir) {
     ...common,
     format: 'esm',
     splitting: true,
-    entryPoints: ['src/executable.ts'],
+    entryPoints: ['src/cli/executable.ts'],
     outdir,
     outExtension: { '.js': '.mjs' },
     banner: { js: 'const require = import.meta.require;' },

@@ -59,7 +59,7 @@ async function bundleCli() {
     format: 'esm',
     splitting: true,
     plugins: [commonChunk, ...cliOptions.plugins],
-    entryPoints: { main: './src/main.ts' },
+    entryPoints: { main: './src/cli/main.ts' },
     write: false,
   })
   fs.mkdirSync(cliOptions.outdir, { recursive: true })
@@ -77,10 +77,14 @@ async function bundleCli() {
 function bundle() {
   return Promise.all([
     bundleCli(),
-    build({ ...commonJs, ...cliOptions, entryPoints: { 'fast-path': 'src/fast-path/start.ts' } }),
     build({
       ...commonJs,
-      entryPoints: ['src/page/assets.ts'],
+      ...cliOptions,
+      entryPoints: { 'fast-path': 'src/cli/fast-path/start.ts' },
+    }),
+    build({
+      ...commonJs,
+      entryPoints: ['src/cli/ui/web/assets.ts'],
       outfile: path.join(staging, 'page.cjs'),
       plugins: [embeddedPage],
     }),

@@ -8,11 +8,11 @@ import path from 'node:path'
 
 /** These modules and their static imports form the common chunk. */
 const commonModules = [
-  'src/main.ts',
+  'src/cli/main.ts',
   'src/connection/connect.ts',
   'src/connection/codecs.ts',
-  'src/output/format.ts',
-  'src/output/simple.ts',
+  'src/cli/output/format.ts',
+  'src/cli/output/simple.ts',
 ]
 
 /** The fast path must not load the common chunk. */

@@ -14,16 +14,16 @@ import { root } from './options.mjs'
 
 /** Source by name. `importOnly`: require() of it could not work. */
 export const doors = {
-  index: { source: 'src/index.ts' },
-  client: { source: 'src/client/client.ts' },
-  library: { source: 'src/server/library/library.ts' },
-  vitest: { source: 'src/server/library/vitest.ts', importOnly: true },
-  jest: { source: 'src/server/library/jest.ts' },
-  'node-test': { source: 'src/server/library/node-test.ts' },
+  index: { source: 'src/sdk/index.ts' },
+  client: { source: 'src/sdk/client/client.ts' },
+  library: { source: 'src/sdk/test-server/library.ts' },
+  vitest: { source: 'src/sdk/test-server/vitest.ts', importOnly: true },
+  jest: { source: 'src/sdk/test-server/jest.ts' },
+  'node-test': { source: 'src/sdk/test-server/node-test.ts' },
 }
 
 /** Runs the server of the library in a thread of its own; both forms of the library load it. */
-const worker = 'src/server/library/worker.ts'
+const worker = 'src/sdk/test-server/worker.ts'
 
 /** Packages that the user has to have: a client for the library, the test runner of a test. */
 export const peerDependenciesExternal = {

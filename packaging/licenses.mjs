@@ -9,8 +9,13 @@ import { root } from './options.mjs'
 
 /** Together they reach all that is bundled. */
 const entryPoints = [
-  ...['src/main.ts', 'src/index.ts', 'src/commands/server.ts', 'src/page/main.tsx'],
-  ...['worker', 'vitest', 'jest', 'node-test'].map((name) => `src/server/library/${name}.ts`),
+  ...[
+    'src/cli/main.ts',
+    'src/sdk/index.ts',
+    'src/cli/commands/server.ts',
+    'src/cli/ui/web/main.tsx',
+  ],
+  ...['worker', 'vitest', 'jest', 'node-test'].map((name) => `src/sdk/test-server/${name}.ts`),
 ]
 
 /** @throws Error when a package that is bundled says nothing of its license */

@@ -5,7 +5,7 @@ import path from 'node:path'
 import { build } from 'esbuild'
 import { root } from './options.mjs'
 
-const folder = path.join(root, 'src/page')
+const folder = path.join(root, 'src/cli/ui/web')
 
 /** Old enough for a browser that nobody has updated for two years. */
 const target = ['chrome120', 'firefox121', 'safari17']
@@ -30,11 +30,11 @@ async function pageText() {
   return `export const page = ${JSON.stringify({ html, script: `{${sheet}}${script}` })}\n`
 }
 
-/** Puts the texts into the place of src/page/assets.ts. */
+/** Puts the texts into the place of src/cli/ui/web/assets.ts. */
 export const embeddedPage = {
   name: 'page-inside',
   setup(context) {
-    context.onLoad({ filter: /src\/page\/assets\.ts$/ }, async () => {
+    context.onLoad({ filter: /[\\/]web[\\/]assets\.ts$/ }, async () => {
       return { contents: await pageText(), loader: 'js' }
     })
   },

@@ -3,9 +3,9 @@
 // on nothing but the size: values of 1 KiB, every tenth record a key written again, every fiftieth
 // a deletion, so that there is a history to count. Memory stays flat.
 import { setImmediate } from 'node:timers/promises'
-import { KeyValue } from '../src/api/gen/kv.js'
+import { readDigest } from '../src/data/snapshot/digest.js'
 import { systemFiles as files } from '../src/platform/files.js'
-import { readDigest } from '../src/snapshot/digest.js'
+import { KeyValue } from '../src/protocol/etcd/gen/kv.js'
 import { type BucketStream, type Item, writeDatabase } from '../src/storage/bbolt/writer.js'
 import { bucketNames, encodeMember, encodeRevision, metaKey } from '../src/storage/schema.js'
 

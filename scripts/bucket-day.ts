@@ -3,12 +3,12 @@
 //
 //     npx tsx scripts/bucket-day.ts --changes 2 --value-bytes 1000 --upload-every 5
 import { parseArgs } from 'node:util'
-import { BucketStore } from '../src/backup/bucket-store.js'
-import { readChain } from '../src/backup/chain.js'
-import { fileSizeMax } from '../src/backup/journal.js'
-import { ChainWriter } from '../src/backup/writer.js'
-import type { Bucket } from '../src/bucket/bucket.js'
-import { changesFrom } from '../test/backup/changes.js'
+import { BucketStore } from '../src/data/backup/bucket-store.js'
+import { readChain } from '../src/data/backup/chain.js'
+import { fileSizeMax } from '../src/data/backup/journal.js'
+import { ChainWriter } from '../src/data/backup/writer.js'
+import type { Bucket } from '../src/data/s3/bucket.js'
+import { changesFrom } from '../test/data/backup/changes.js'
 import { FakeBucket } from '../test/support/fake-bucket.js'
 import { seededRandom } from '../test/support/fake-files.js'
 import { newManualClock } from '../test/support/manual-clock.js'

@@ -64,7 +64,7 @@ export function checkBinary() {
     'conformance/mixed-cluster',
     'server/recovery/crash',
     'server/full-memory',
-    'fast-path/trust',
+    'cli/fast-path/trust',
   ]
   const files = tests.map((name) => `test/${name}.test.ts`)
   const beginnings = [

@@ -1,4 +1,4 @@
-// gen-kubernetes.ts: writes src/kubernetes/gen/schema.ts, the fields of every object that
+// gen-kubernetes.ts: writes src/data/kubernetes/gen/schema.ts, the fields of every object that
 // Kubernetes stores (`npx tsx scripts/gen-kubernetes.ts [VERSION]`). Needs Go, whose module proxy
 // has them.
 //
@@ -7,7 +7,7 @@
 //
 //     Replicas *int32 `json:"replicas,omitempty" protobuf:"varint,1,opt,name=replicas"`
 //
-// becomes `replicas 1 ?*i`. src/kubernetes/schema.ts reads what is written here.
+// becomes `replicas 1 ?*i`. src/data/kubernetes/schema.ts reads what is written here.
 import { spawnSync } from 'node:child_process'
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -231,7 +231,7 @@ const kindLines = [...kinds]
     return [apiVersion, ...numbers].join(' ')
   })
 const source = `// schema.ts: made by scripts/gen-kubernetes.ts from the tags of k8s.io/api and
-// k8s.io/apimachinery (Apache-2.0). Not to be edited. src/kubernetes/schema.ts says how to read it.
+// k8s.io/apimachinery (Apache-2.0). Do not edit. ../schema.ts describes the format.
 
 /** A line for each version of an API: its kinds, and the number of their message. */
 export const kinds = \`${kindLines.join('\n')}\`
@@ -239,6 +239,6 @@ export const kinds = \`${kindLines.join('\n')}\`
 /** A line for each message. */
 export const messages = \`${lines.join('\n')}\`
 `
-const out = path.join(import.meta.dirname, '../src/kubernetes/gen/schema.ts')
+const out = path.join(import.meta.dirname, '../src/data/kubernetes/gen/schema.ts')
 mkdirSync(path.dirname(out), { recursive: true })
 writeFileSync(out, source)

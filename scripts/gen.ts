@@ -1,5 +1,5 @@
-// Generates src/api/gen from proto/. Needs protoc on the PATH. Run by `npm run gen`; the result
-// is committed, so that nobody else needs protoc.
+// Generates src/protocol/etcd/gen from proto/. Needs protoc on the PATH. Run by `npm run gen`; the
+// result is committed, so that nobody else needs protoc.
 //
 // Two settings: messages of the public API have etcd3's shape (64-bit fields as decimal strings),
 // messages of raft and the log keep 64-bit ids as bigint and, where the field says so, numbers.
@@ -8,7 +8,7 @@ import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'nod
 import path from 'node:path'
 
 const root = path.join(import.meta.dirname, '..')
-const outDir = path.join(root, 'src/api/gen')
+const outDir = path.join(root, 'src/protocol/etcd/gen')
 const internal = new Set(['raft.proto', 'wal.proto'])
 
 const common = [

@@ -4,7 +4,7 @@
 import { mkdir, mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
-import { Etcd } from '../src/client/client.js'
+import { Etcd } from '../src/sdk/client/client.js'
 import { tsctl } from '../test/conformance/tools.js'
 import { startBrowser } from '../test/support/browser.js'
 import { startEmbedded } from '../test/support/embedded.js'

@@ -1,13 +1,13 @@
 // prove-backup.ts: holds a backup against what a cluster said while its members and the follower
-// were killed: test/backup/proving.ts. PATH decides which etcd it is.
+// were killed: test/data/backup/proving.ts. PATH decides which etcd it is.
 //
 //     npx tsx scripts/prove-backup.ts --program etcd --writes 10000 --seed 1 --bucket
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { parseArgs } from 'node:util'
-import { inFolder, proveBackup } from '../test/backup/proving.js'
-import { startProvingBucket } from '../test/backup/proving-bucket.js'
+import { inFolder, proveBackup } from '../test/data/backup/proving.js'
+import { startProvingBucket } from '../test/data/backup/proving-bucket.js'
 import { startProcessCluster } from '../test/support/cluster.js'
 import { seededRandom } from '../test/support/fake-files.js'
 

@@ -1,10 +1,10 @@
 // prove-cache.ts: holds a live copy of keys against the store that it follows, through cuts,
-// compactions and a restore: test/client/cache-proof.ts. PATH decides which etcd it is.
+// compactions and a restore: test/sdk/client/cache-proof.ts. PATH decides which etcd it is.
 //
 //     npx tsx scripts/prove-cache.ts --program etcd --changes 100000 --seed 1
 import { parseArgs } from 'node:util'
-import { proveCache } from '../test/client/cache-proof.js'
-import { startOwn, startReal } from '../test/client/on-both-servers.js'
+import { proveCache } from '../test/sdk/client/cache-proof.js'
+import { startOwn, startReal } from '../test/sdk/client/on-both-servers.js'
 import { seededRandom } from '../test/support/cutting-proxy.js'
 
 const { values } = parseArgs({

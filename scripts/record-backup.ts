@@ -7,7 +7,7 @@ import { mkdir, readdir, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { setTimeout } from 'node:timers/promises'
 import { promisify } from 'node:util'
-import type { Bucket } from '../src/bucket/bucket.js'
+import type { Bucket } from '../src/data/s3/bucket.js'
 import {
   type BackupRecording,
   bucketUrl,

@@ -1,5 +1,5 @@
 // `npm test`: types, style and every test, on a bare clone too. With arguments, as in
-// `npm test -- test/raft`, it passes them to vitest and skips the checks of types and style.
+// `npm test -- test/server/raft`, it passes them to vitest and skips the checks of types and style.
 import { ensureBuilt, ensureInstalled, run } from '../packaging/prepare.mjs'
 
 const vitestArgs = process.argv.slice(2)

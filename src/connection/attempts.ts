@@ -1,8 +1,9 @@
 // attempts.ts: tells whoever wants to know of every attempt of every call: where it went, how long
 // it took, how much was sent and received, and how it ended. A stream is one attempt, told at its
 // end.
-import type { Channel, ClientStream } from '../grpc/channel.js'
+
 import type { Clock } from '../platform/clock.js'
+import type { Channel, ClientStream } from '../protocol/grpc/client/channel.js'
 
 export type { Channel }
 

@@ -4,8 +4,8 @@
 //
 //     read: revision 7      write if still 7: no answer      write if still 7: done at 8
 //                                      |______ found late, by a server that hung: no longer 7
-import type { KeyValue } from '../api/gen/kv.js'
-import type { ResponseHeader } from '../api/gen/rpc.js'
+import type { KeyValue } from '../protocol/etcd/gen/kv.js'
+import type { ResponseHeader } from '../protocol/etcd/gen/rpc.js'
 import type { CallOptions } from './calls.js'
 import type { Connection } from './connection.js'
 

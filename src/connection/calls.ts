@@ -1,12 +1,12 @@
 // calls.ts: how a connection sends one call: what travels beside it, how often it is tried, when
 // its time is over and what its failure is called. Everything above deals in paths and bytes.
 
-import { apiVersion } from '../api/version.js'
-import type { Channel, ClientStream } from '../grpc/channel.js'
-import { closingError } from '../grpc/status.js'
 import type { Clock } from '../platform/clock.js'
 import { allowManyListeners } from '../platform/listener-limit.js'
 import type { Random } from '../platform/random.js'
+import { apiVersion } from '../protocol/etcd/version.js'
+import type { Channel, ClientStream } from '../protocol/grpc/client/channel.js'
+import { closingError } from '../protocol/grpc/status.js'
 import {
   answerTo,
   ContextError,

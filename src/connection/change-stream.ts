@@ -1,9 +1,9 @@
 // change-stream.ts: watches of all keys side by side on one stream, for whoever keeps account of
 // every revision. Other than a watch (watch-stream.ts) it does not outlive its connection: the
 // next one may lead to a cluster with another history, and only the caller can tell.
-import { WatchRequest, type WatchResponse } from '../api/gen/rpc.js'
-import { type WatchAnswer, watchAnswer } from '../api/watch-answer.js'
-import { RpcError, Status } from '../grpc/status.js'
+import { WatchRequest, type WatchResponse } from '../protocol/etcd/gen/rpc.js'
+import { type WatchAnswer, watchAnswer } from '../protocol/etcd/watch-answer.js'
+import { RpcError, Status } from '../protocol/grpc/status.js'
 import type { Calls } from './calls.js'
 import { CompactedError } from './errors.js'
 import { openEnd } from './key-range.js'

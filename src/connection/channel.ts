@@ -1,5 +1,10 @@
 // channel.ts: from the settings of a connection to its channel: endpoints, TLS files, limits.
-import { type Channel, type Judge, openChannel, type TlsOptions } from '../grpc/channel.js'
+import {
+  type Channel,
+  type Judge,
+  openChannel,
+  type TlsOptions,
+} from '../protocol/grpc/client/channel.js'
 import type { ConnectOptions, ConnectParts, TlsSettings } from './connection.js'
 import { isTlsSet, parseEndpoints } from './endpoints.js'
 import { ConnectionError } from './errors.js'
@@ -55,7 +60,7 @@ const readFiles = async (tls: TlsSettings): Promise<TlsOptions> =>
 const judgeFor =
   (tls: TlsOptions | undefined, { clock, lookup }: ConnectParts): Judge =>
   async (failures) =>
-    (await import('./evidence.js')).judged(failures, { tls, clock, lookup })
+    (await import('./diagnosis/evidence.js')).judged(failures, { tls, clock, lookup })
 
 const trusting = async (files: TlsOptions, { env = {} }: ConnectParts): Promise<TlsOptions> =>
   (await import('./tls.js')).withAuthorities(files, env)

@@ -1,9 +1,9 @@
 // codecs.ts: how the messages of each call are written and read, and whether it may be repeated.
 // Loaded with the first call. What a call needs is made when it is asked for, because to make the
 // messages of all calls takes longer than a call.
-import { Permission_Type } from '../api/gen/auth.js'
-import * as rpc from '../api/gen/rpc.js'
-import { MemberUrlError, memberUrl } from '../api/member-url.js'
+import { Permission_Type } from '../protocol/etcd/gen/auth.js'
+import * as rpc from '../protocol/etcd/gen/rpc.js'
+import { MemberUrlError, memberUrl } from '../protocol/etcd/member-url.js'
 import type { CallOptions, Effect } from './calls.js'
 
 interface MethodCodec<Request = unknown, Response = unknown> {

@@ -1,6 +1,8 @@
 // connection.ts: a connection to a cluster as commands see it: the services, the streams, and
 // nothing of endpoints, TLS, tokens or retries; and what it takes to make one.
 import type { LookupFunction } from 'node:net'
+import type { Clock } from '../platform/clock.js'
+import type { Random } from '../platform/random.js'
 import type {
   DeepPartial,
   LeaseKeepAliveResponse,
@@ -8,11 +10,9 @@ import type {
   SnapshotResponse,
   WatchCreateRequest,
   WatchResponse,
-} from '../api/gen/rpc.js'
-import type { Change } from '../api/pair.js'
-import type { Channel, TlsOptions } from '../grpc/channel.js'
-import type { Clock } from '../platform/clock.js'
-import type { Random } from '../platform/random.js'
+} from '../protocol/etcd/gen/rpc.js'
+import type { Change } from '../protocol/etcd/pair.js'
+import type { Channel, TlsOptions } from '../protocol/grpc/client/channel.js'
 import type { CallOptions, SharedLogin } from './calls.js'
 import type { ChangeStream, ChangeStreamOptions } from './change-stream.js'
 import type {

@@ -1,10 +1,10 @@
 // errors.ts: what a failed call becomes. A text that etcd names is an EtcdError, whatever code it
 // came with; a call that ran out of time or was cancelled here is a ContextError with Go's words,
 // which scripts match; everything else stays the RpcError that the transport threw.
-import type { WatchResponse } from '../api/gen/rpc.js'
-import { EtcdError, etcdErrorCode } from '../api/rpc-errors.js'
-import { RpcError, Status } from '../grpc/status.js'
-import type { Seen } from './diagnosis.js'
+import type { WatchResponse } from '../protocol/etcd/gen/rpc.js'
+import { EtcdError, etcdErrorCode } from '../protocol/etcd/rpc-errors.js'
+import { RpcError, Status } from '../protocol/grpc/status.js'
+import type { Seen } from './diagnosis/diagnosis.js'
 
 /** `notConnected`: no endpoints, bad TLS files, or the login was refused. */
 export type ConnectionErrorCode = 'notConnected' | 'connectionLost' | 'closed'

@@ -2,7 +2,7 @@
 // reading only gets no request that is not known to change nothing. Of keys that are protected none
 // is deleted: not by a range that reaches them, not in a branch of a transaction, and not with the
 // lease that they hang on.
-import * as rpc from '../api/gen/rpc.js'
+import * as rpc from '../protocol/etcd/gen/rpc.js'
 import type { Calls, Effect } from './calls.js'
 import { type KeyRange, openEnd } from './key-range.js'
 

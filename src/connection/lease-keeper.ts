@@ -5,9 +5,9 @@
 //
 //     asked, TTL 60        20 s later      20 s later: connection gone, tried again
 //     |--------------------|---------------|----------- … 60 s after the last one answered: lost
-import { LeaseKeepAliveRequest, LeaseKeepAliveResponse } from '../api/gen/rpc.js'
-import { EtcdError, etcdErrorCode } from '../api/rpc-errors.js'
-import { RpcError, Status } from '../grpc/status.js'
+import { LeaseKeepAliveRequest, LeaseKeepAliveResponse } from '../protocol/etcd/gen/rpc.js'
+import { EtcdError, etcdErrorCode } from '../protocol/etcd/rpc-errors.js'
+import { RpcError, Status } from '../protocol/grpc/status.js'
 import type { CallOptions, Calls } from './calls.js'
 import type { KeepAliveOptions } from './connection.js'
 import { LeaseLife, type Moment, momentOf } from './lease-life.js'

@@ -18,19 +18,20 @@
 // All events of a revision come in one answer, and of up to a thousand while the watch is behind.
 // etcd can cut it into fragments, which takes it the square of their events: 15 s for one deletion
 // of 100,000 keys. So they are asked for only behind an answer that is too large to be taken whole.
+
+import type { Clock, Timer } from '../platform/clock.js'
 import {
   type DeepPartial,
   StatusResponse,
   type WatchCreateRequest,
   WatchRequest,
   type WatchResponse,
-} from '../api/gen/rpc.js'
-import type { Change } from '../api/pair.js'
-import { EtcdError, etcdErrorCode } from '../api/rpc-errors.js'
-import { type WatchAnswer, watchAnswer } from '../api/watch-answer.js'
-import type { ClientStream } from '../grpc/channel.js'
-import { RpcError, Status } from '../grpc/status.js'
-import type { Clock, Timer } from '../platform/clock.js'
+} from '../protocol/etcd/gen/rpc.js'
+import type { Change } from '../protocol/etcd/pair.js'
+import { EtcdError, etcdErrorCode } from '../protocol/etcd/rpc-errors.js'
+import { type WatchAnswer, watchAnswer } from '../protocol/etcd/watch-answer.js'
+import type { ClientStream } from '../protocol/grpc/client/channel.js'
+import { RpcError, Status } from '../protocol/grpc/status.js'
 import type { Calls } from './calls.js'
 import { CompactedError, ContextError, cancelReason } from './errors.js'
 import { type KeyRange, openEnd } from './key-range.js'

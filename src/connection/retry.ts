@@ -9,10 +9,11 @@
 // - A learner refused it, or a member whose disk is full.
 //
 // Source: etcd's Go client, whose limits are kept.
-import { EtcdError, etcdErrorCode } from '../api/rpc-errors.js'
-import { RpcError, Status } from '../grpc/status.js'
+
 import type { Clock } from '../platform/clock.js'
 import type { Random } from '../platform/random.js'
+import { EtcdError, etcdErrorCode } from '../protocol/etcd/rpc-errors.js'
+import { RpcError, Status } from '../protocol/grpc/status.js'
 import { ContextError, isOutOfTime } from './errors.js'
 
 /** Attempts of one call, the first included. With the pauses: 2.5 s for one endpoint. */

@@ -1,9 +1,9 @@
 // server-stream.ts: answers of any size: ranges and snapshots that come in pieces, and many small
 // ranges for the price of one call.
-import * as rpc from '../api/gen/rpc.js'
-import { readVarint, varintEnd } from '../api/varint.js'
-import { type FieldSpan, fieldAt } from '../api/wire.js'
-import type { ClientStream } from '../grpc/channel.js'
+import * as rpc from '../protocol/etcd/gen/rpc.js'
+import { readVarint, varintEnd } from '../protocol/etcd/varint.js'
+import { type FieldSpan, fieldAt } from '../protocol/etcd/wire.js'
+import type { ClientStream } from '../protocol/grpc/client/channel.js'
 import type { CallOptions, Calls } from './calls.js'
 import { answerTo } from './errors.js'
 import { withRetry } from './retry.js'

@@ -4,7 +4,7 @@
 // Windows have a store that newer versions of Node can read. Loaded only for TLS.
 import { readdir, readFile, readlink } from 'node:fs/promises'
 import path from 'node:path'
-import { pemBlocks, pemText } from '../grpc/pem.js'
+import { pemBlocks, pemText } from '../protocol/grpc/tls/pem.js'
 
 export type Environment = Readonly<Record<string, string | undefined>>
 

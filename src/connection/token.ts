@@ -1,8 +1,8 @@
 // token.ts: name and password for a token, which then travels with every call. Loaded only when
 // there is a user. A cluster without authentication is no error: the calls go without a token.
-import { AuthenticateRequest, AuthenticateResponse } from '../api/gen/rpc.js'
-import { etcdErrorCode } from '../api/rpc-errors.js'
-import { RpcError } from '../grpc/status.js'
+import { AuthenticateRequest, AuthenticateResponse } from '../protocol/etcd/gen/rpc.js'
+import { etcdErrorCode } from '../protocol/etcd/rpc-errors.js'
+import { RpcError } from '../protocol/grpc/status.js'
 
 export interface User {
   name: string

@@ -15,12 +15,13 @@
 // asks by itself, so that it need not begin anew after a break. The answer names no watcher (-1),
 // and servers before 3.4.25 send it while events are still to come. So what it says counts once the
 // next one is here: by then those have come, too.
-import { WatchRequest, WatchResponse } from '../api/gen/rpc.js'
-import { EtcdError, etcdErrorCode } from '../api/rpc-errors.js'
-import { lateWatchResponse } from '../api/watch-answer.js'
-import type { ClientStream } from '../grpc/channel.js'
-import { RpcError, Status } from '../grpc/status.js'
+
 import type { Timer } from '../platform/clock.js'
+import { WatchRequest, WatchResponse } from '../protocol/etcd/gen/rpc.js'
+import { EtcdError, etcdErrorCode } from '../protocol/etcd/rpc-errors.js'
+import { lateWatchResponse } from '../protocol/etcd/watch-answer.js'
+import type { ClientStream } from '../protocol/grpc/client/channel.js'
+import { RpcError, Status } from '../protocol/grpc/status.js'
 import type { Calls } from './calls.js'
 import type { Watch, WatchCreate, WatchOptions } from './connection.js'
 import { jittered, pause } from './retry.js'

@@ -2,10 +2,11 @@
 // its lines are there at once; most ranges have no more. The rest comes as a stream where the
 // server has one (from 3.7 on), which finds the next pairs while the last ones are worked on. Else
 // it comes in pages. A stream that breaks goes on behind the last key.
-import { Pair } from '../api/pair.js'
-import { type RangeRest, withoutPairs } from '../api/range-rest.js'
-import { RpcError, Status } from '../grpc/status.js'
+
 import type { Clock } from '../platform/clock.js'
+import { Pair } from '../protocol/etcd/pair.js'
+import { type RangeRest, withoutPairs } from '../protocol/etcd/range-rest.js'
+import { RpcError, Status } from '../protocol/grpc/status.js'
 import type { CallOptions } from './calls.js'
 import type { Connection } from './connection.js'
 import type { KeyRange } from './key-range.js'

@@ -1,16 +1,16 @@
-// apply.ts: turns committed log entries into state. What a request does stands in src/apply/; here
-// are its place in the log, the changes of members, and whoever waits for a request on this member:
-// they get its outcome by the request's id.
+// apply.ts: turns committed log entries into state. What a request does stands in
+// src/storage/apply/; here are its place in the log, the changes of members, and whoever waits for
+// a request on this member: they get its outcome by the request's id.
 //
 // An entry at or below the index that the checkpoint already contains has had its effect; of
 // those only membership changes go to raft again, which keeps its configuration elsewhere. They
 // are checked against the membership of then, so that what was refused stays refused.
-import { ConfChange, type Entry, EntryType } from '../api/gen/raft.js'
-import { InternalRaftRequest } from '../api/gen/raft_internal.js'
-import { EtcdError } from '../api/rpc-errors.js'
-import { readVarint, readVarint64, varintEnd } from '../api/varint.js'
-import { type Applied, applyRequest } from '../apply/request.js'
-import type { AppliedState } from '../apply/state.js'
+import { ConfChange, type Entry, EntryType } from '../protocol/etcd/gen/raft.js'
+import { InternalRaftRequest } from '../protocol/etcd/gen/raft_internal.js'
+import { EtcdError } from '../protocol/etcd/rpc-errors.js'
+import { readVarint, readVarint64, varintEnd } from '../protocol/etcd/varint.js'
+import { type Applied, applyRequest } from '../storage/apply/request.js'
+import type { AppliedState } from '../storage/apply/state.js'
 import type { MemberRecord } from '../storage/schema.js'
 import { decodeV2Request } from '../storage/v2-request.js'
 import type { Membership } from './membership/membership.js'

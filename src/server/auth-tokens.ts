@@ -1,8 +1,9 @@
 // auth-tokens.ts: the kind of token that a member was told to use, with the keys that it needs.
-import { JwtTokens } from '../auth/jwt.js'
-import { SimpleTokens, TokenError, type Tokens } from '../auth/token.js'
-import { pemText } from '../grpc/pem.js'
+
 import type { Files } from '../platform/files.js'
+import { pemText } from '../protocol/grpc/tls/pem.js'
+import { JwtTokens } from '../storage/auth/jwt.js'
+import { SimpleTokens, TokenError, type Tokens } from '../storage/auth/token.js'
 import { ConfigError, type ServerConfig } from './config.js'
 import type { Platform } from './platform.js'
 

@@ -1,10 +1,11 @@
 // background.ts: what a member does by itself, by the clock.
-import { LeaseCheckpointRequest } from '../api/gen/raft_internal.js'
-import * as rpc from '../api/gen/rpc.js'
-import type { LeaseCheckpoint, Lessor } from '../lease/lessor.js'
-import type { WatchHub } from '../mvcc/watch-hub.js'
+
 import type { Clock, Timer } from '../platform/clock.js'
 import type { Log } from '../platform/log.js'
+import { LeaseCheckpointRequest } from '../protocol/etcd/gen/raft_internal.js'
+import * as rpc from '../protocol/etcd/gen/rpc.js'
+import type { LeaseCheckpoint, Lessor } from '../storage/lease/lessor.js'
+import type { WatchHub } from '../storage/mvcc/watch-hub.js'
 import type { Outcome } from './apply.js'
 import { autoCompact } from './compactor.js'
 import { CompactionCheck, checkPeriodically, corruptionParts } from './corruption.js'

@@ -2,7 +2,8 @@
 // --listen-client-urls, or gRPC alone where --listen-client-http-urls names places for the rest;
 // and Prometheus, on --listen-metrics-urls.
 
-import { type HttpListener, type HttpService, listenHttp } from '../grpc/http1.js'
+import type { Clock } from '../platform/clock.js'
+import { type HttpListener, type HttpService, listenHttp } from '../protocol/grpc/server/http1.js'
 import {
   type GrpcServer,
   type Handler,
@@ -11,9 +12,8 @@ import {
   type OpenCounts,
   type ServerKeepalive,
   type ServerTls,
-} from '../grpc/server.js'
-import { RpcError, Status } from '../grpc/status.js'
-import type { Clock } from '../platform/clock.js'
+} from '../protocol/grpc/server/server.js'
+import { RpcError, Status } from '../protocol/grpc/status.js'
 import {
   ConfigError,
   type ListenAddress,

@@ -1,11 +1,12 @@
 // compactor.ts: what becomes of old revisions. A compaction takes effect when it is applied; the
 // memory behind it comes back here, in slices, so that requests are served in between. And a
 // leader that was told to compacts by itself, by age or by count.
-import { millisecondsText } from '../api/duration.js'
-import { EtcdError } from '../api/rpc-errors.js'
-import type { Store } from '../mvcc/store.js'
+
 import type { Clock, Timer } from '../platform/clock.js'
 import type { Log, LogFields } from '../platform/log.js'
+import { millisecondsText } from '../protocol/etcd/duration.js'
+import { EtcdError } from '../protocol/etcd/rpc-errors.js'
+import type { Store } from '../storage/mvcc/store.js'
 import type { ServerConfig } from './config.js'
 import type { Figures } from './metrics/figures.js'
 import type { Platform } from './platform.js'

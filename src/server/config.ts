@@ -1,7 +1,7 @@
 // config.ts: what one member is told when it starts, checked as a whole: what settings.ts has.
 // Pure: gives a configuration that can work, or a ConfigError with etcd's text where etcd has one.
-import { millisecondsText } from '../api/duration.js'
-import { type MemberUrl, MemberUrlError, memberUrl } from '../api/member-url.js'
+import { millisecondsText } from '../protocol/etcd/duration.js'
+import { type MemberUrl, MemberUrlError, memberUrl } from '../protocol/etcd/member-url.js'
 import { InitialClusterError, initialMembers } from '../storage/initial-cluster.js'
 import type { MemberRecord } from '../storage/schema.js'
 import type { Setting } from './setting.js'

@@ -7,11 +7,12 @@
 //
 // The leader raises the alarm CORRUPT, which stops all writes instead of letting the difference
 // grow. The rules are those of etcd.
-import { EtcdError } from '../api/rpc-errors.js'
-import type { RevisionHash } from '../mvcc/hash.js'
-import type { Store } from '../mvcc/store.js'
+
 import type { Clock } from '../platform/clock.js'
 import type { Log, LogFields } from '../platform/log.js'
+import { EtcdError } from '../protocol/etcd/rpc-errors.js'
+import type { RevisionHash } from '../storage/mvcc/hash.js'
+import type { Store } from '../storage/mvcc/store.js'
 import { type MemberRecord, memberHex } from '../storage/schema.js'
 import { peerHashKv } from './peer/client.js'
 import type { PeerHashKv } from './peer/transport.js'

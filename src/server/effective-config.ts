@@ -1,10 +1,10 @@
 // effective-config.ts: what a member runs with, given or by default, as the first line of its log
 // says it. Names and forms are etcd's, because people and programs compare members by that line.
 import { availableParallelism, cpus } from 'node:os'
-import { millisecondsText } from '../api/duration.js'
-import { etcdVersion, tsctlVersion } from '../api/version.js'
 import type { Files } from '../platform/files.js'
 import type { LogFields, LogValue } from '../platform/log.js'
+import { millisecondsText } from '../protocol/etcd/duration.js'
+import { etcdVersion, tsctlVersion } from '../protocol/etcd/version.js'
 import { parseSegmentName } from '../storage/wal/segment.js'
 import { defaultQuotaBytes } from './config.js'
 import type { Setting } from './setting.js'

@@ -6,10 +6,11 @@
 // that it still leads and has applied what was committed, as for a read (etcd does so from 3.5 on).
 // And nobody may lead for a moment, or a new leader may not keep the time yet: who asks for a
 // client asks again until the time of a request is out.
-import { EtcdError } from '../api/rpc-errors.js'
-import type { LeaseCheckpoint, Lessor } from '../lease/lessor.js'
-import type { Store } from '../mvcc/store.js'
+
 import type { Clock } from '../platform/clock.js'
+import { EtcdError } from '../protocol/etcd/rpc-errors.js'
+import type { LeaseCheckpoint, Lessor } from '../storage/lease/lessor.js'
+import type { Store } from '../storage/mvcc/store.js'
 import type { Membership } from './membership/membership.js'
 import type { Node } from './node.js'
 import { type AskOptions, leaseTimeToLive, renewLease } from './peer/client.js'

@@ -2,15 +2,16 @@
 // answered (a client that is told why may do better than to repeat at once); and how a leader gives
 // its place to another member: because a client asks for it, or because it stops, so that the
 // others need not wait for its silence.
-import { EtcdError } from '../api/rpc-errors.js'
-import { RpcError, Status } from '../grpc/status.js'
+
 import type { Clock } from '../platform/clock.js'
 import type { Log } from '../platform/log.js'
-import type { ProgressView } from '../raft/raw-node.js'
+import { EtcdError } from '../protocol/etcd/rpc-errors.js'
+import { RpcError, Status } from '../protocol/grpc/status.js'
 import { memberHex } from '../storage/schema.js'
 import type { Membership } from './membership/membership.js'
 import type { Node } from './node.js'
 import type { PeerTransport } from './peer/transport.js'
+import type { ProgressView } from './raft/raw-node.js'
 
 /** A member among the others. */
 interface Group {

@@ -1,10 +1,9 @@
 // member.ts: one member at work, without a network: state, log, raft and what runs beside them.
 // It begins where recovery left off and is ready once it leads or knows who does, and has applied
 // what the leader's first entry confirms.
-import { type ConfChange, ConfChangeType } from '../api/gen/raft.js'
-import { EtcdError } from '../api/rpc-errors.js'
-import type { LeaseCheckpoint } from '../lease/lessor.js'
-import type { RawNode } from '../raft/raw-node.js'
+import { type ConfChange, ConfChangeType } from '../protocol/etcd/gen/raft.js'
+import { EtcdError } from '../protocol/etcd/rpc-errors.js'
+import type { LeaseCheckpoint } from '../storage/lease/lessor.js'
 import { Applier, type Outcome } from './apply.js'
 import { type Cancellable, startBackground, writeCheckpoints } from './background.js'
 import { Remover } from './compactor.js'
@@ -25,6 +24,7 @@ import { PeerLink, peerHandlers } from './peer-link.js'
 import type { Platform } from './platform.js'
 import { Proposer, RequestIds } from './proposer.js'
 import { DatabaseSize, MemoryRoom, quotaCheck } from './quota.js'
+import type { RawNode } from './raft/raw-node.js'
 import { newRaft, trimLog } from './raft-settings.js'
 import { captureBuckets, type Position } from './recovery/checkpoint.js'
 import { type Checkpointer, newCheckpointer } from './recovery/checkpointer.js'

@@ -11,6 +11,10 @@
 // A change of the membership takes effect only when the disk knows that it is committed, which
 // costs a sync of its own. Other entries are committed anew after a crash, by the same members. But
 // of four members whose leader was removed and has gone, two that forget it wait for a third.
+
+import type { Clock, Timer } from '../platform/clock.js'
+import type { Log } from '../platform/log.js'
+import { isFull } from '../platform/system-error.js'
 import {
   type ConfChange,
   type Entry,
@@ -18,14 +22,11 @@ import {
   type Message,
   MessageType,
   type Snapshot,
-} from '../api/gen/raft.js'
-import { EtcdError } from '../api/rpc-errors.js'
-import type { Clock, Timer } from '../platform/clock.js'
-import type { Log } from '../platform/log.js'
-import { isFull } from '../platform/system-error.js'
-import type { RawNode, Ready, SoftState, Status } from '../raft/raw-node.js'
-import type { MemoryStorage } from '../raft/storage.js'
+} from '../protocol/etcd/gen/raft.js'
+import { EtcdError } from '../protocol/etcd/rpc-errors.js'
 import type { Wal } from '../storage/wal/writer.js'
+import type { RawNode, Ready, SoftState, Status } from './raft/raw-node.js'
+import type { MemoryStorage } from './raft/storage.js'
 import { ReadRounds } from './read-rounds.js'
 import { Reminder } from './reminder.js'
 

@@ -1,11 +1,11 @@
 // peer-link.ts: between raft and the transport. Messages pass through, except that a snapshot for
 // a slow member is cut here, when it is sent, from what is applied by then; and the transport is
 // kept informed of who the members are.
-import * as raft from '../api/gen/raft.js'
-import { etcdVersion } from '../api/version.js'
+
 import type { Clock } from '../platform/clock.js'
 import type { Files } from '../platform/files.js'
-import type { MemoryStorage } from '../raft/storage.js'
+import * as raft from '../protocol/etcd/gen/raft.js'
+import { etcdVersion } from '../protocol/etcd/version.js'
 import { planDatabase } from '../storage/bbolt/writer.js'
 import type { MemberRecord } from '../storage/schema.js'
 import { raftSnapshot } from '../storage/snap-file.js'
@@ -16,6 +16,7 @@ import { membersHeardOf } from './membership/published.js'
 import type { Figures } from './metrics/figures.js'
 import type { Node } from './node.js'
 import type { PeerHandlers, PeerTransport } from './peer/transport.js'
+import type { MemoryStorage } from './raft/storage.js'
 import { captureBuckets, type Position, type State, snapTree } from './recovery/checkpoint.js'
 import { databaseReceiver } from './recovery/received-snapshot.js'
 

@@ -1,12 +1,12 @@
 // proposer.ts: puts a request into the log and waits for what its application gives.
 
-import { fieldSize, writeField } from '../api/fields.js'
-import type { ConfChange } from '../api/gen/raft.js'
-import { type InternalRaftRequest, RequestHeader } from '../api/gen/raft_internal.js'
-import { EtcdError } from '../api/rpc-errors.js'
-import { writeVarint, writeVarint64 } from '../api/varint.js'
-import type { Identity } from '../auth/token.js'
 import type { Clock } from '../platform/clock.js'
+import { fieldSize, writeField } from '../protocol/etcd/fields.js'
+import type { ConfChange } from '../protocol/etcd/gen/raft.js'
+import { type InternalRaftRequest, RequestHeader } from '../protocol/etcd/gen/raft_internal.js'
+import { EtcdError } from '../protocol/etcd/rpc-errors.js'
+import { writeVarint, writeVarint64 } from '../protocol/etcd/varint.js'
+import type { Identity } from '../storage/auth/token.js'
 import { encodeV2Request } from '../storage/v2-request.js'
 import type { Outcome } from './apply.js'
 import type { Node, ProposalTerms } from './node.js'

@@ -4,11 +4,15 @@
 
 import { totalmem } from 'node:os'
 import { getHeapStatistics } from 'node:v8'
-import { AlarmRequest_AlarmAction as AlarmAction, AlarmRequest, AlarmType } from '../api/gen/rpc.js'
-import { EtcdError } from '../api/rpc-errors.js'
-import type { Alarms } from '../apply/alarm.js'
-import type { StoreMemory } from '../mvcc/store.js'
 import type { Log } from '../platform/log.js'
+import {
+  AlarmRequest_AlarmAction as AlarmAction,
+  AlarmRequest,
+  AlarmType,
+} from '../protocol/etcd/gen/rpc.js'
+import { EtcdError } from '../protocol/etcd/rpc-errors.js'
+import type { Alarms } from '../storage/apply/alarm.js'
+import type { StoreMemory } from '../storage/mvcc/store.js'
 import { defaultQuotaBytes, type ServerConfig } from './config.js'
 import { type Proposer, requestField } from './proposer.js'
 

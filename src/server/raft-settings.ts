@@ -1,10 +1,11 @@
 // raft-settings.ts: how the raft core of a member is set up, and how much of its log stays in
 // memory. Followers further behind get a snapshot of the state instead.
-import { RawNode } from '../raft/raw-node.js'
-import type { MemoryStorage } from '../raft/storage.js'
+
 import type { ServerConfig } from './config.js'
 import type { Membership } from './membership/membership.js'
 import type { Platform } from './platform.js'
+import { RawNode } from './raft/raw-node.js'
+import type { MemoryStorage } from './raft/storage.js'
 import type { Recovered } from './recovery/recover.js'
 
 /** Appends in flight to one follower, and the entries in one of them: etcd's figures. */

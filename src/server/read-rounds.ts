@@ -7,10 +7,11 @@
 //
 // Nobody waits for longer than a request may take. A question outlives its leader: the next one is
 // asked. That is no danger, as whatever answer comes was found after the reads had begun.
-import { millisecondsText } from '../api/duration.js'
-import { EtcdError } from '../api/rpc-errors.js'
+
 import type { Clock } from '../platform/clock.js'
 import type { Log } from '../platform/log.js'
+import { millisecondsText } from '../protocol/etcd/duration.js'
+import { EtcdError } from '../protocol/etcd/rpc-errors.js'
 
 /** A question may be repeated when its answer got lost: so often at the most. */
 const askAgainMs = 500

@@ -1,6 +1,11 @@
 // request-cost.ts: what a request adds to the database at most, by etcd's rough figures.
-import type { InternalRaftRequest } from '../api/gen/raft_internal.js'
-import type { LeaseGrantRequest, PutRequest, RequestOp, TxnRequest } from '../api/gen/rpc.js'
+import type { InternalRaftRequest } from '../protocol/etcd/gen/raft_internal.js'
+import type {
+  LeaseGrantRequest,
+  PutRequest,
+  RequestOp,
+  TxnRequest,
+} from '../protocol/etcd/gen/rpc.js'
 
 const putOverheadBytes = 256
 const leaseOverheadBytes = 64

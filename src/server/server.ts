@@ -1,8 +1,8 @@
 // server.ts: one member, put together. Every part is made here and given what it needs; parts are
 // opened from the disk upward and closed from the network downward, and what was opened is closed
 // again when a later step fails.
-import { clusterVersion, etcdVersion } from '../api/version.js'
-import type { Handler, OpenCounts } from '../grpc/server.js'
+import { clusterVersion, etcdVersion } from '../protocol/etcd/version.js'
+import type { Handler, OpenCounts } from '../protocol/grpc/server/server.js'
 import { openDataDir } from '../storage/data-dir.js'
 import { memberHex } from '../storage/schema.js'
 import { newTokens } from './auth-tokens.js'

@@ -4,7 +4,7 @@
 // where nothing else stands here: heartbeatIntervalMs is --heartbeat-interval.
 //
 // Settings of etcd that set nothing here are in commands/server/inert-settings.ts.
-import { clusterVersion } from '../api/version.js'
+import { clusterVersion } from '../protocol/etcd/version.js'
 import {
   type ConfigOf,
   choice,

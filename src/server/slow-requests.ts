@@ -5,15 +5,21 @@
 //     request stats                 a whole call, waiting for the log and for others included
 //
 // Whoever has taken the time compares it with a limit here; nothing else is done for the others.
-import { millisecondsText } from '../api/duration.js'
-import type { InternalRaftRequest } from '../api/gen/raft_internal.js'
-import { DeleteRangeRequest, PutRequest, RangeRequest, TxnRequest } from '../api/gen/rpc.js'
-import { enums, messages, methods } from '../api/gen/schema.js'
-import { quoted } from '../api/quote.js'
-import { type FieldSpan, fieldAt, rangeTag } from '../api/wire.js'
-import { isReadOnly } from '../apply/txn.js'
+
 import type { Clock } from '../platform/clock.js'
 import type { Log, LogFields } from '../platform/log.js'
+import { millisecondsText } from '../protocol/etcd/duration.js'
+import type { InternalRaftRequest } from '../protocol/etcd/gen/raft_internal.js'
+import {
+  DeleteRangeRequest,
+  PutRequest,
+  RangeRequest,
+  TxnRequest,
+} from '../protocol/etcd/gen/rpc.js'
+import { enums, messages, methods } from '../protocol/etcd/gen/schema.js'
+import { quoted } from '../protocol/etcd/quote.js'
+import { type FieldSpan, fieldAt, rangeTag } from '../protocol/etcd/wire.js'
+import { isReadOnly } from '../storage/apply/txn.js'
 import type { ServerConfig } from './config.js'
 import type { Counter } from './metrics/registry.js'
 

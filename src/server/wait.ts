@@ -1,7 +1,7 @@
 // wait.ts: who waits for what the log brings: a request, an index, a leader.
-import type { InternalRaftRequest } from '../api/gen/raft_internal.js'
-import { EtcdError } from '../api/rpc-errors.js'
-import { Rising } from '../grpc/rising.js'
+import type { InternalRaftRequest } from '../protocol/etcd/gen/raft_internal.js'
+import { EtcdError } from '../protocol/etcd/rpc-errors.js'
+import { Rising } from '../protocol/grpc/rising.js'
 
 /** What was proposed, and what the proposer has read of it. */
 export interface Proposed {

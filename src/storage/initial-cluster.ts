@@ -6,8 +6,8 @@
 // names a twice: its URLs add up. URLs are kept as text because member ids are made of that text.
 import assert from 'node:assert'
 import { createHash } from 'node:crypto'
-import { ConfChange, ConfChangeType, type Entry, EntryType } from '../api/gen/raft.js'
-import { MemberUrlError, memberUrl } from '../api/member-url.js'
+import { ConfChange, ConfChangeType, type Entry, EntryType } from '../protocol/etcd/gen/raft.js'
+import { MemberUrlError, memberUrl } from '../protocol/etcd/member-url.js'
 import { encodeMember, type MemberRecord } from './schema.js'
 
 /** Flags that contradict each other or do not say where members are; the message is etcd's. */

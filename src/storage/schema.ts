@@ -7,10 +7,10 @@
 //     alarm    AlarmMember                                              nothing
 //     members  id in hexadecimal, no leading zeros                      JSON
 import assert from 'node:assert'
-import { type Json, jsonString, parseJson } from '../api/exact-json.js'
-import { Role, User } from '../api/gen/auth.js'
-import { Lease } from '../api/gen/lease.js'
-import { AlarmMember } from '../api/gen/rpc.js'
+import { type Json, jsonString, parseJson } from '../protocol/etcd/exact-json.js'
+import { Role, User } from '../protocol/etcd/gen/auth.js'
+import { Lease } from '../protocol/etcd/gen/lease.js'
+import { AlarmMember } from '../protocol/etcd/gen/rpc.js'
 
 /** All buckets, in the order in which the file keeps them. */
 export const bucketNames = [

@@ -12,10 +12,11 @@
 //
 // etcd up to 3.5 takes its members from here, 3.6 only raft's configuration, 3.7 nothing. Ids
 // stand in names, as hexadecimal text, so plain JSON does not round them.
-import { type ConfState, Snapshot } from '../api/gen/raft.js'
-import { SnapFile as SnapFileMessage } from '../api/gen/wal.js'
+
 import type { Files } from '../platform/files.js'
 import type { Log } from '../platform/log.js'
+import { type ConfState, Snapshot } from '../protocol/etcd/gen/raft.js'
+import { SnapFile as SnapFileMessage } from '../protocol/etcd/gen/wal.js'
 import { crc32c } from './crc32c.js'
 import { CorruptionError } from './errors.js'
 import { memberHex, parseMemberHex } from './schema.js'

@@ -1,8 +1,9 @@
 // storage-version.ts: which version of etcd the contents of a database are for. Since 3.6 the
 // database says it; before there was no such field. An older etcd does not open a newer one, as it
 // could misread what it does not know.
-import { clusterVersion } from '../api/version.js'
+
 import type { Files } from '../platform/files.js'
+import { clusterVersion } from '../protocol/etcd/version.js'
 import { type Database, openDatabase } from './bbolt/reader.js'
 import { DataDirError } from './errors.js'
 import { metaKey } from './schema.js'

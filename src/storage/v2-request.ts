@@ -5,7 +5,7 @@
 //     InternalRaftRequest   one field of number 3 or above, and a header in field 100
 //
 // A v3 request may have an id in field 1, but never a field 2.
-import { Request } from '../api/gen/v2.js'
+import { Request } from '../protocol/etcd/gen/v2.js'
 
 const idTag = 0x08
 const methodTag = 0x12

@@ -4,7 +4,7 @@ import { once } from 'node:events'
 import * as grpc from '@grpc/grpc-js'
 import { Etcd3 } from 'etcd3'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import * as rpc from '../../src/api/gen/rpc.js'
+import * as rpc from '../../src/protocol/etcd/gen/rpc.js'
 import { type Embedded, startEmbedded } from '../support/embedded.js'
 
 let server: Embedded

@@ -6,7 +6,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { beforeEach, describe, expect, test } from 'vitest'
-import { Permission_Type as Type } from '../../src/api/gen/auth.js'
+import { Permission_Type as Type } from '../../src/protocol/etcd/gen/auth.js'
 import { type Fields, type Method, TokenClient } from '../server/token-client.js'
 import {
   type ClusterMember,

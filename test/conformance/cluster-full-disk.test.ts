@@ -14,7 +14,7 @@ import { lineLog } from '../../src/platform/log.js'
 import { systemRandom } from '../../src/platform/random.js'
 import { serverConfig } from '../../src/server/config.js'
 import { startServer } from '../../src/server/server.js'
-import { run } from '../command-line/run.js'
+import { run } from '../cli/framework/run.js'
 import {
   eventually,
   leaderOf,

@@ -1,10 +1,10 @@
 // What a client does while a cluster has no leader, on members of the bundled server and of a real
 // etcd: leases, locks and writes wait for one, and a time limit has one text.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { newMutex } from '../../src/connection/concurrency/lease-queue.js'
+import { openSession } from '../../src/connection/concurrency/session.js'
 import type { Connection } from '../../src/connection/connect.js'
-import { newMutex } from '../../src/connection/lease-queue.js'
-import { openSession } from '../../src/connection/session.js'
-import { lastLine, run } from '../command-line/run.js'
+import { lastLine, run } from '../cli/framework/run.js'
 import { connected } from '../connection/connecting.js'
 import { type ClusterMember, type Program, startProcessCluster } from '../support/cluster.js'
 import { describeWithEtcd } from '../support/real-etcd.js'

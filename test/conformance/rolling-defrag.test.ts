@@ -1,7 +1,7 @@
 // defrag --cluster --rolling while clients read and write through every member: none of their
 // requests fails, and the leader moves once.
 import { afterEach, describe, expect, test } from 'vitest'
-import { run } from '../command-line/run.js'
+import { run } from '../cli/framework/run.js'
 import {
   leaderOf,
   type ProcessCluster,

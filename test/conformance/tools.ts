@@ -4,11 +4,11 @@
 import { execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { PassThrough, Writable } from 'node:stream'
-import { main } from '../../src/main.js'
+import { main } from '../../src/cli/main.js'
 import { systemClock } from '../../src/platform/clock.js'
 import { systemFiles } from '../../src/platform/files.js'
 import { systemRandom } from '../../src/platform/random.js'
-import { patience, run } from '../command-line/run.js'
+import { patience, run } from '../cli/framework/run.js'
 import { binary } from '../support/program.js'
 
 export interface Finished {

@@ -1,8 +1,8 @@
 // whole-state.ts: something of every kind that a cluster keeps, written through a connection, and
 // all of it read back in a form that two servers can be compared by.
 import { createHash } from 'node:crypto'
-import type { DeepPartial, RequestOp } from '../../src/api/gen/rpc.js'
 import type { Connection } from '../../src/connection/connect.js'
+import type { DeepPartial, RequestOp } from '../../src/protocol/etcd/gen/rpc.js'
 
 export const credentials = { name: 'root', password: 'secret' }
 

@@ -2,6 +2,8 @@
 import { once } from 'node:events'
 import { type AddressInfo, createServer, type Socket } from 'node:net'
 import { expect, test } from 'vitest'
+import { connect } from '../../src/connection/connect.js'
+import { systemRandom } from '../../src/platform/random.js'
 import {
   AuthenticateResponse,
   LeaseGrantResponse,
@@ -10,11 +12,9 @@ import {
   PutResponse,
   RangeRequest,
   RangeResponse,
-} from '../../src/api/gen/rpc.js'
-import { MemberUrlError } from '../../src/api/member-url.js'
-import { clientError } from '../../src/client/errors.js'
-import { connect } from '../../src/connection/connect.js'
-import { systemRandom } from '../../src/platform/random.js'
+} from '../../src/protocol/etcd/gen/rpc.js'
+import { MemberUrlError } from '../../src/protocol/etcd/member-url.js'
+import { clientError } from '../../src/sdk/client/errors.js'
 import { newManualClock } from '../support/manual-clock.js'
 import { connected, defaults, failure, onManualClock, untilUnreachable } from './connecting.js'
 import { inTurn, startFakeServer, status } from './fake-server.js'

@@ -1,9 +1,13 @@
 // What becomes of things under way when their connection is closed: all of them end, whether they
 // wait for an answer, for a server to come back, or for the time of their next attempt.
 import { expect, test, vi } from 'vitest'
-import { LeaseKeepAliveResponse, RangeResponse, WatchResponse } from '../../src/api/gen/rpc.js'
 import { type Connection, connect } from '../../src/connection/connect.js'
 import { systemRandom } from '../../src/platform/random.js'
+import {
+  LeaseKeepAliveResponse,
+  RangeResponse,
+  WatchResponse,
+} from '../../src/protocol/etcd/gen/rpc.js'
 import { newManualClock } from '../support/manual-clock.js'
 import { connected, defaults, failure } from './connecting.js'
 import { gone, inTurn, startFakeServer, status } from './fake-server.js'

@@ -1,8 +1,8 @@
 // What a failed call is called.
 import { expect, test } from 'vitest'
-import { EtcdError } from '../../src/api/rpc-errors.js'
 import { callError, isTokenRefused } from '../../src/connection/errors.js'
-import { RpcError, Status } from '../../src/grpc/status.js'
+import { EtcdError } from '../../src/protocol/etcd/rpc-errors.js'
+import { RpcError, Status } from '../../src/protocol/grpc/status.js'
 
 const unreachable = new Error('connect ECONNREFUSED 127.0.0.1:1')
 const idle = { aborted: false, lastConnectError: undefined }

@@ -1,9 +1,14 @@
 // fake-server.ts: a gRPC server whose answers a test writes down, for what a real etcd cannot be
 // made to do on demand.
-import { newGrpcServer, type ServerCall, type ServerStream } from '../../src/grpc/server.js'
-import { RpcError, Status, type StatusCode } from '../../src/grpc/status.js'
+
 import { systemClock } from '../../src/platform/clock.js'
 import { silentLog } from '../../src/platform/log.js'
+import {
+  newGrpcServer,
+  type ServerCall,
+  type ServerStream,
+} from '../../src/protocol/grpc/server/server.js'
+import { RpcError, Status, type StatusCode } from '../../src/protocol/grpc/status.js'
 
 export interface FakeServer extends AsyncDisposable {
   /** 127.0.0.1:PORT */

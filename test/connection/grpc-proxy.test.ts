@@ -1,7 +1,7 @@
 // Behind etcd's own proxy everything that reads says the same as at the cluster itself, and nothing
 // is called broken that a proxy does not have.
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { run } from '../command-line/run.js'
+import { run } from '../cli/framework/run.js'
 import {
   describeWithEtcd,
   type RealEtcd,

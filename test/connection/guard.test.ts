@@ -5,7 +5,7 @@ import path from 'node:path'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { overlap } from '../../src/connection/guard.js'
 import { prefixRange } from '../../src/connection/key-range.js'
-import { type Run, run } from '../command-line/run.js'
+import { type Run, run } from '../cli/framework/run.js'
 import { type Embedded, startEmbedded } from '../support/embedded.js'
 
 let server: Embedded

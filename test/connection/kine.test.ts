@@ -1,7 +1,7 @@
 // Kine, the etcd of k3s: reading commands find every key, and nothing is called broken that kine
 // does not have.
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { run } from '../command-line/run.js'
+import { run } from '../cli/framework/run.js'
 import { startKine } from '../support/kine.js'
 import type { FakeServer } from './fake-server.js'
 

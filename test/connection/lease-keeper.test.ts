@@ -1,7 +1,7 @@
 // Keeping a lease alive, on a clock that the test moves and a server that answers by a script.
 import { expect, test } from 'vitest'
-import { LeaseKeepAliveRequest, LeaseKeepAliveResponse } from '../../src/api/gen/rpc.js'
-import type { ServerStream } from '../../src/grpc/server.js'
+import { LeaseKeepAliveRequest, LeaseKeepAliveResponse } from '../../src/protocol/etcd/gen/rpc.js'
+import type { ServerStream } from '../../src/protocol/grpc/server/server.js'
 import type { ManualClock } from '../support/manual-clock.js'
 import { connected, defaults, failure, onManualClock } from './connecting.js'
 import { gone, startFakeServer, status } from './fake-server.js'

@@ -1,10 +1,10 @@
 // Until when a lease counts as alive, on clocks that the tests move: one of them calls nobody back,
 // as after a pause of the whole process.
 import { describe, expect, test } from 'vitest'
-import { LeaseKeepAliveResponse } from '../../src/api/gen/rpc.js'
+import { openSession } from '../../src/connection/concurrency/session.js'
 import type { Connection } from '../../src/connection/connect.js'
 import { LeaseLife, momentOf } from '../../src/connection/lease-life.js'
-import { openSession } from '../../src/connection/session.js'
+import { LeaseKeepAliveResponse } from '../../src/protocol/etcd/gen/rpc.js'
 import { newManualClock } from '../support/manual-clock.js'
 
 /** Time goes by, and no timer is called. */

@@ -1,21 +1,21 @@
 // What happened between two revisions, whole and once: where the server says nothing of the end,
 // and where the connection breaks in the middle of a revision.
 import { expect, test } from 'vitest'
-import {
-  type DeepPartial,
-  StatusResponse,
-  WatchRequest,
-  WatchResponse,
-} from '../../src/api/gen/rpc.js'
 import type { Calls } from '../../src/connection/calls.js'
 import type { Connection } from '../../src/connection/connect.js'
 import { CompactedError } from '../../src/connection/errors.js'
 import { type KeyRange, openEnd } from '../../src/connection/key-range.js'
 import { type PastSpan, pastEvents } from '../../src/connection/past-events.js'
-import type { ClientStream } from '../../src/grpc/channel.js'
-import { MessageQueue } from '../../src/grpc/message-queue.js'
 import { type Clock, systemClock } from '../../src/platform/clock.js'
-import { open } from '../keyspace/stores.js'
+import {
+  type DeepPartial,
+  StatusResponse,
+  WatchRequest,
+  WatchResponse,
+} from '../../src/protocol/etcd/gen/rpc.js'
+import type { ClientStream } from '../../src/protocol/grpc/client/channel.js'
+import { MessageQueue } from '../../src/protocol/grpc/message-queue.js'
+import { open } from '../data/keyspace/stores.js'
 import { startCuttingProxy } from '../support/cutting-proxy.js'
 import { startEmbedded } from '../support/embedded.js'
 import { describeWithEtcd, startRealEtcd } from '../support/real-etcd.js'

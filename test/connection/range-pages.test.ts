@@ -4,7 +4,7 @@ import { expect, test } from 'vitest'
 import { openEnd } from '../../src/connection/key-range.js'
 import { rangePages } from '../../src/connection/whole-range.js'
 import { systemClock as clock } from '../../src/platform/clock.js'
-import { open } from '../keyspace/stores.js'
+import { open } from '../data/keyspace/stores.js'
 import { startEmbedded } from '../support/embedded.js'
 
 test('large values behind many small ones do not make a page too large', async () => {

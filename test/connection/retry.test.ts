@@ -1,8 +1,8 @@
 // Which failed calls are sent again, how often, and after how long.
 import { expect, test } from 'vitest'
 import { jittered, pause, withRetry } from '../../src/connection/retry.js'
-import { RpcError, Status } from '../../src/grpc/status.js'
 import type { Random } from '../../src/platform/random.js'
+import { RpcError, Status } from '../../src/protocol/grpc/status.js'
 import { newManualClock } from '../support/manual-clock.js'
 import { failure } from './connecting.js'
 

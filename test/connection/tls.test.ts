@@ -10,7 +10,7 @@ import type { TlsSettings } from '../../src/connection/connect.js'
 import { readTls } from '../../src/connection/tls.js'
 import { systemClock } from '../../src/platform/clock.js'
 import { systemRandom } from '../../src/platform/random.js'
-import { rawServer } from '../grpc/ends.js'
+import { rawServer } from '../protocol/grpc/ends.js'
 import { tlsFixture } from '../support/tls-fixture.js'
 import { defaults, failure } from './connecting.js'
 

@@ -1,13 +1,13 @@
 // What a watch makes of a server that breaks off, refuses, cuts answers into pieces or compacts.
 import { expect, test } from 'vitest'
+import type { Watch } from '../../src/connection/connect.js'
 import {
   AuthenticateResponse,
   type DeepPartial,
   WatchRequest,
   WatchResponse,
-} from '../../src/api/gen/rpc.js'
-import type { Watch } from '../../src/connection/connect.js'
-import type { ServerStream } from '../../src/grpc/server.js'
+} from '../../src/protocol/etcd/gen/rpc.js'
+import type { ServerStream } from '../../src/protocol/grpc/server/server.js'
 import { connected, onManualClock } from './connecting.js'
 import { gone, inTurn, startFakeServer, status } from './fake-server.js'
 

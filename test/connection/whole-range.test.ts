@@ -1,12 +1,16 @@
 // All pairs of a range, each once and in order: from a server that has streams, from one that knows
 // none, and when streams break or run out of time.
 import { expect, test } from 'vitest'
-import { type DeepPartial, type RangeRequest, RangeResponse } from '../../src/api/gen/rpc.js'
 import { ContextError } from '../../src/connection/errors.js'
 import { openEnd } from '../../src/connection/key-range.js'
 import { wholeRange } from '../../src/connection/whole-range.js'
-import { RpcError, Status } from '../../src/grpc/status.js'
 import { systemClock as clock } from '../../src/platform/clock.js'
+import {
+  type DeepPartial,
+  type RangeRequest,
+  RangeResponse,
+} from '../../src/protocol/etcd/gen/rpc.js'
+import { RpcError, Status } from '../../src/protocol/grpc/status.js'
 
 const everything = { key: openEnd, range_end: openEnd }
 const keys = Array.from({ length: 100 }, (_, at) => Buffer.from(String(at).padStart(3, '0')))

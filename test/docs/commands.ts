@@ -1,12 +1,12 @@
 // commands.ts: the text of docs/commands.md, made from what declares the commands, what the manual
 // says about them, and what their examples print.
 import { Command, type Option } from 'commander'
-import type { Defined } from '../../src/command-line/context.js'
-import { type Entry, groups } from '../../src/command-line/find.js'
-import { globalFlags, variableOf } from '../../src/command-line/global-flags.js'
-import type { Page } from '../../src/command-line/manual/page.js'
-import { pages } from '../../src/command-line/manual/pages.js'
-import { table } from '../../src/commands/table.js'
+import { table } from '../../src/cli/commands/table.js'
+import type { Defined } from '../../src/cli/framework/context.js'
+import { type Entry, groups } from '../../src/cli/framework/find.js'
+import { globalFlags, variableOf } from '../../src/cli/framework/global-flags.js'
+import type { Page } from '../../src/cli/framework/manual/page.js'
+import { pages } from '../../src/cli/framework/manual/pages.js'
 import { masked, transcripts } from './transcript.js'
 
 const start = `# Commands

@@ -4,7 +4,7 @@ import { readFile } from 'node:fs/promises'
 import path from 'node:path'
 import { transform } from 'esbuild'
 import { beforeAll, describe, expect, test } from 'vitest'
-import { Etcd } from '../../src/client/client.js'
+import { Etcd } from '../../src/sdk/client/client.js'
 import {
   type ClusterMember,
   leaderOf,

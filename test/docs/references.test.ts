@@ -2,15 +2,15 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import path from 'node:path'
 import { describe, expect, test } from 'vitest'
-import { find } from '../../src/command-line/find.js'
-import { table } from '../../src/commands/table.js'
+import { table } from '../../src/cli/commands/table.js'
+import { find } from '../../src/cli/framework/find.js'
 
 const root = path.join(import.meta.dirname, '../..')
 const manual = readdirSync(path.join(root, 'docs')).filter((name) => name.endsWith('.md'))
 const pages = ['README.md', ...manual.map((name) => `docs/${name}`)]
 const textOf = (page: string): string => readFileSync(path.join(root, page), 'utf8')
 
-/** `src/raft/`, `test/docs/*.test.ts`, `server/apply.ts`, `lessor.ts`. */
+/** `src/server/raft/`, `test/docs/*.test.ts`, `server/apply.ts`, `lessor.ts`. */
 const filePattern = /`((?:[\w.-]+\/)*[\w*.-]+(?:\/|\.(?:ts|mjs|js|md|json|txt|yml)))`/g
 
 const ours = 'src test packaging scripts bench docs fixtures bin proto .ci'.split(' ')

@@ -14,7 +14,7 @@ allowSlowTests()
 
 const root = path.join(import.meta.dirname, '../..')
 const pages = ['client', 'from-etcd3', 'programs', 'testing']
-const library = path.join(root, 'src/server/library')
+const library = path.join(root, 'src/sdk/test-server')
 
 const options = {
   target: 'es2022',
@@ -26,7 +26,7 @@ const options = {
   skipLibCheck: true,
   noEmit: true,
   paths: {
-    'tsctl/client': [path.join(root, 'src/client/client.ts')],
+    'tsctl/client': [path.join(root, 'src/sdk/client/client.ts')],
     'tsctl/server': [path.join(library, 'library.ts')],
     'tsctl/vitest': [path.join(library, 'vitest.ts')],
   },

@@ -5,7 +5,7 @@ import { spawn } from 'node:child_process'
 import { mkdtemp, rm, symlink } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
-import { run } from '../command-line/run.js'
+import { run } from '../cli/framework/run.js'
 import { startEmbedded } from '../support/embedded.js'
 
 const tool = path.join(import.meta.dirname, '../../bin/tsctl.js')

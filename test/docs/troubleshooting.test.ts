@@ -3,7 +3,7 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { expect, test } from 'vitest'
-import { diagnosis, type Sign, type Step, table } from '../../src/connection/diagnosis.js'
+import { diagnosis, type Sign, type Step, table } from '../../src/connection/diagnosis/diagnosis.js'
 
 const page = path.join(import.meta.dirname, '../../docs/troubleshooting.md')
 

@@ -5,7 +5,7 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { expect, test } from 'vitest'
-import { OutputClosed, printingTo } from '../../src/command-line/printing.js'
+import { OutputClosed, printingTo } from '../../src/cli/framework/printing.js'
 import { DescriptorOutput } from '../../src/platform/descriptor-output.js'
 import { programWords } from '../support/program.js'
 

@@ -4,9 +4,9 @@
 import { readFileSync } from 'node:fs'
 import path from 'node:path'
 import { Command } from 'commander'
-import type { DefinedCommand, DefinedGroup } from '../../src/command-line/context.js'
-import { globalFlags } from '../../src/command-line/global-flags.js'
-import { table } from '../../src/commands/table.js'
+import { table } from '../../src/cli/commands/table.js'
+import type { DefinedCommand, DefinedGroup } from '../../src/cli/framework/context.js'
+import { globalFlags } from '../../src/cli/framework/global-flags.js'
 
 export interface Surface {
   readonly globals: readonly string[]

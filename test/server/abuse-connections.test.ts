@@ -4,8 +4,13 @@
 import { once } from 'node:events'
 import net from 'node:net'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
-import { PutRequest, RangeRequest, TxnRequest, WatchRequest } from '../../src/api/gen/rpc.js'
-import { frame } from '../../src/grpc/frame.js'
+import {
+  PutRequest,
+  RangeRequest,
+  TxnRequest,
+  WatchRequest,
+} from '../../src/protocol/etcd/gen/rpc.js'
+import { frame } from '../../src/protocol/grpc/frame.js'
 import { type Ground, groundOf } from '../conformance/imitations/ground.js'
 import { eventually } from '../support/cluster.js'
 import { type Embedded, startEmbedded } from '../support/embedded.js'

@@ -5,7 +5,7 @@
 // bad token with a login or while authentication is off; and the permissions of root, which 3.4
 // does not tell.
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { Permission_Type as Type } from '../../src/api/gen/auth.js'
+import { Permission_Type as Type } from '../../src/protocol/etcd/gen/auth.js'
 import { bytes } from '../support/bytes.js'
 import { seededRandom } from '../support/cutting-proxy.js'
 import { type Embedded, startEmbedded } from '../support/embedded.js'

@@ -8,8 +8,8 @@ import {
   HealthCheckRequest,
   HealthCheckResponse,
   HealthListResponse,
-} from '../../src/api/gen/health.js'
-import { run } from '../command-line/run.js'
+} from '../../src/protocol/etcd/gen/health.js'
+import { run } from '../cli/framework/run.js'
 import { startEmbedded } from '../support/embedded.js'
 import { freePorts } from '../support/free-ports.js'
 import { openPlainChannel } from '../support/open-plain-channel.js'

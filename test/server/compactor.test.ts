@@ -1,7 +1,7 @@
 // When a leader compacts by itself, and what its log says, on a clock that is moved by hand.
 import { expect, test } from 'vitest'
-import { EtcdError } from '../../src/api/rpc-errors.js'
 import { silentLog } from '../../src/platform/log.js'
+import { EtcdError } from '../../src/protocol/etcd/rpc-errors.js'
 import { autoCompact } from '../../src/server/compactor.js'
 import { newManualClock } from '../support/manual-clock.js'
 

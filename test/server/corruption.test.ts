@@ -1,7 +1,7 @@
 // Which hashes members compare, and who gets the alarm: the rules of etcd, with answers made up.
 import { expect, test } from 'vitest'
-import { EtcdError } from '../../src/api/rpc-errors.js'
 import { silentLog } from '../../src/platform/log.js'
+import { EtcdError } from '../../src/protocol/etcd/rpc-errors.js'
 import {
   CompactionCheck,
   checkInitially,

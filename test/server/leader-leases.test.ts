@@ -2,10 +2,10 @@
 // more; and who asks for a client goes on asking while the leader changes. The other member answers
 // over its real peer port.
 import { describe, expect, test } from 'vitest'
-import { EtcdError } from '../../src/api/rpc-errors.js'
-import { Lessor } from '../../src/lease/lessor.js'
 import { systemClock } from '../../src/platform/clock.js'
+import { EtcdError } from '../../src/protocol/etcd/rpc-errors.js'
 import { LeaderLeases } from '../../src/server/leader-leases.js'
+import { Lessor } from '../../src/storage/lease/lessor.js'
 import { newManualClock } from '../support/manual-clock.js'
 import { type End, startEnd } from './peer/ends.js'
 

@@ -11,11 +11,11 @@ import {
   LeaderResponse,
   ProclaimRequest,
   ResignRequest,
-} from '../../src/api/gen/election.js'
-import { LockRequest, LockResponse, UnlockRequest } from '../../src/api/gen/lock.js'
-import * as rpc from '../../src/api/gen/rpc.js'
-import type { Channel, ClientStream } from '../../src/grpc/channel.js'
-import { RpcError, statusName } from '../../src/grpc/status.js'
+} from '../../src/protocol/etcd/gen/election.js'
+import { LockRequest, LockResponse, UnlockRequest } from '../../src/protocol/etcd/gen/lock.js'
+import * as rpc from '../../src/protocol/etcd/gen/rpc.js'
+import type { Channel, ClientStream } from '../../src/protocol/grpc/client/channel.js'
+import { RpcError, statusName } from '../../src/protocol/grpc/status.js'
 import { bytes } from '../support/bytes.js'
 import { type Embedded, startEmbedded } from '../support/embedded.js'
 import { openPlainChannel } from '../support/open-plain-channel.js'

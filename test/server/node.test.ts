@@ -2,6 +2,7 @@
 // takes its time and while the disk is full. Nothing may be proposed for a caller who was told
 // already that there is no answer: it would take effect after its failure.
 import { describe, expect, test } from 'vitest'
+import { lineLog } from '../../src/platform/log.js'
 import {
   ConfChangeType,
   ConfState,
@@ -10,12 +11,11 @@ import {
   type HardState,
   Message,
   MessageType,
-} from '../../src/api/gen/raft.js'
-import type { EtcdError } from '../../src/api/rpc-errors.js'
-import { lineLog } from '../../src/platform/log.js'
-import { RawNode } from '../../src/raft/raw-node.js'
-import { MemoryStorage } from '../../src/raft/storage.js'
+} from '../../src/protocol/etcd/gen/raft.js'
+import type { EtcdError } from '../../src/protocol/etcd/rpc-errors.js'
 import { Node } from '../../src/server/node.js'
+import { RawNode } from '../../src/server/raft/raw-node.js'
+import { MemoryStorage } from '../../src/server/raft/storage.js'
 import { NoSpaceError } from '../../src/storage/errors.js'
 import { codeOf } from '../support/error-code.js'
 import { type ManualClock, newManualClock } from '../support/manual-clock.js'

@@ -6,7 +6,7 @@ import net from 'node:net'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
-import { ConnectionRoom } from '../../src/grpc/connection-room.js'
+import { ConnectionRoom } from '../../src/protocol/grpc/server/connection-room.js'
 import { connected } from '../connection/connecting.js'
 import { startServerProcess } from '../support/server-process.js'
 

@@ -1,12 +1,12 @@
 // What a request looks like in the log: the client's own bytes, and a header that says for whom.
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { InternalRaftRequest } from '../../src/api/gen/raft_internal.js'
-import { PutRequest } from '../../src/api/gen/rpc.js'
-import type { Identity } from '../../src/auth/token.js'
+import { InternalRaftRequest } from '../../src/protocol/etcd/gen/raft_internal.js'
+import { PutRequest } from '../../src/protocol/etcd/gen/rpc.js'
 import { idBehind, type Outcome } from '../../src/server/apply.js'
 import { logEntry, Proposer, RequestIds, requestField } from '../../src/server/proposer.js'
 import { Wait } from '../../src/server/wait.js'
+import type { Identity } from '../../src/storage/auth/token.js'
 import { newManualClock } from '../support/manual-clock.js'
 
 function logged(who: Identity | undefined): InternalRaftRequest {

@@ -1,9 +1,9 @@
 // What of the log stays in memory: enough for followers that lag a little, and no more, however
 // many entries pass, and however large.
 import { expect, test } from 'vitest'
-import { type Entry, EntryType } from '../../src/api/gen/raft.js'
-import { MemoryStorage } from '../../src/raft/storage.js'
+import { type Entry, EntryType } from '../../src/protocol/etcd/gen/raft.js'
 import { Membership } from '../../src/server/membership/membership.js'
+import { MemoryStorage } from '../../src/server/raft/storage.js'
 import { trimLog } from '../../src/server/raft-settings.js'
 
 const entry = (index: number): Entry => ({

@@ -1,8 +1,9 @@
 // random-requests.ts: requests that a seed makes up, for two servers that should give the same
 // answers. Keys are few, so that requests meet each other's traces; revisions are mostly near
 // what is there, and sometimes out of reach.
-import type { DeepPartial, RequestOp, TxnRequest } from '../../src/api/gen/rpc.js'
+
 import type { Connection } from '../../src/connection/connect.js'
+import type { DeepPartial, RequestOp, TxnRequest } from '../../src/protocol/etcd/gen/rpc.js'
 
 export type Random = (limit: number) => number
 

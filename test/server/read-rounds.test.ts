@@ -1,7 +1,7 @@
 // Reads and the questions that they share: who waits for which answer, and for how long.
 import { expect, test } from 'vitest'
-import { EtcdError } from '../../src/api/rpc-errors.js'
 import { lineLog } from '../../src/platform/log.js'
+import { EtcdError } from '../../src/protocol/etcd/rpc-errors.js'
 import { ReadRounds } from '../../src/server/read-rounds.js'
 import { newManualClock } from '../support/manual-clock.js'
 

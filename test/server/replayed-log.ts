@@ -1,12 +1,12 @@
 // replayed-log.ts: the log of a server that has stopped, applied once more from its start, entry by
 // entry. So it is known which revision each request was applied at, whatever clients were told.
-import { EntryType } from '../../src/api/gen/raft.js'
-import { InternalRaftRequest } from '../../src/api/gen/raft_internal.js'
-import type { Store } from '../../src/mvcc/store.js'
+
 import { systemClock } from '../../src/platform/clock.js'
 import { systemFiles } from '../../src/platform/files.js'
 import { silentLog } from '../../src/platform/log.js'
 import { systemRandom } from '../../src/platform/random.js'
+import { EntryType } from '../../src/protocol/etcd/gen/raft.js'
+import { InternalRaftRequest } from '../../src/protocol/etcd/gen/raft_internal.js'
 import { Applier, type Outcome } from '../../src/server/apply.js'
 import { newTokens } from '../../src/server/auth-tokens.js'
 import { serverConfig } from '../../src/server/config.js'
@@ -14,6 +14,7 @@ import { Membership } from '../../src/server/membership/membership.js'
 import { Figures } from '../../src/server/metrics/figures.js'
 import { emptyState } from '../../src/server/recovery/recover.js'
 import { Wait } from '../../src/server/wait.js'
+import type { Store } from '../../src/storage/mvcc/store.js'
 import { readLog } from '../../src/storage/wal/reader.js'
 
 export interface ReplayedLog {

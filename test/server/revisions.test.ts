@@ -3,9 +3,9 @@
 // write must have named the revision at which it was applied, and a read the one that its keys are
 // of: a client that lists keys and then watches from the next revision on must not miss any event.
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { parseJson } from '../../src/api/exact-json.js'
-import { methods } from '../../src/api/gen/schema.js'
-import type { Channel } from '../../src/grpc/channel.js'
+import { parseJson } from '../../src/protocol/etcd/exact-json.js'
+import { methods } from '../../src/protocol/etcd/gen/schema.js'
+import type { Channel } from '../../src/protocol/grpc/client/channel.js'
 import { rpcPath } from '../../src/server/http/gateway-paths.js'
 import { decodeToJson, encodeJson } from '../../src/server/http/json.js'
 import { type Embedded, startEmbedded } from '../support/embedded.js'

@@ -1,6 +1,6 @@
 // What the log says of slow requests: etcd's messages and fields, and neither values nor passwords.
 import { expect, test } from 'vitest'
-import { Compare_CompareResult, Compare_CompareTarget } from '../../src/api/gen/rpc.js'
+import { Compare_CompareResult, Compare_CompareTarget } from '../../src/protocol/etcd/gen/rpc.js'
 import type { ServerConfig } from '../../src/server/config.js'
 import { connected } from '../connection/connecting.js'
 import { startEmbedded } from '../support/embedded.js'

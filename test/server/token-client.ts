@@ -1,8 +1,8 @@
 // token-client.ts: a client that says with each call who it is, by a token or not at all; nothing
 // is repeated and no token renewed behind the back of a test.
-import * as rpc from '../../src/api/gen/rpc.js'
-import type { Channel, ClientStream } from '../../src/grpc/channel.js'
-import { RpcError, statusName } from '../../src/grpc/status.js'
+import * as rpc from '../../src/protocol/etcd/gen/rpc.js'
+import type { Channel, ClientStream } from '../../src/protocol/grpc/client/channel.js'
+import { RpcError, statusName } from '../../src/protocol/grpc/status.js'
 import { openPlainChannel } from '../support/open-plain-channel.js'
 
 /** The messages of each unary method that tests of authentication call. */

@@ -1,7 +1,7 @@
 // calls.ts: how simulated clients call a member: through the handlers that its client port would
 // call, with nothing in between. What a crash of the member leaves unanswered stays unanswered.
 import assert from 'node:assert/strict'
-import type { ServerStream } from '../../src/grpc/server.js'
+import type { ServerStream } from '../../src/protocol/grpc/server/server.js'
 import type { MethodTable } from '../../src/server/rpc/handlers.js'
 import { kvService } from '../../src/server/rpc/kv.js'
 import { leaseService } from '../../src/server/rpc/lease.js'

@@ -10,8 +10,8 @@
 //     log matching             checkLogs(): equal term at one index, equal entries up to it (§5.3)
 //     equal states             hashes       index → hash of the whole state of who stood there
 import assert from 'node:assert/strict'
-import { type Message, MessageType } from '../../src/api/gen/raft.js'
-import type { MemoryStorage } from '../../src/raft/storage.js'
+import { type Message, MessageType } from '../../src/protocol/etcd/gen/raft.js'
+import type { MemoryStorage } from '../../src/server/raft/storage.js'
 import type { ServiceParts } from '../../src/server/rpc/parts.js'
 import { crc32c } from '../../src/storage/crc32c.js'
 import type { Acknowledged } from './history.js'

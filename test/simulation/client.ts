@@ -14,7 +14,7 @@ import {
   type ResponseHeader,
   TxnRequest,
   TxnResponse,
-} from '../../src/api/gen/rpc.js'
+} from '../../src/protocol/etcd/gen/rpc.js'
 import type { ServiceParts } from '../../src/server/rpc/parts.js'
 import { callUnary } from './calls.js'
 import type { History } from './history.js'

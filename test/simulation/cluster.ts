@@ -1,7 +1,7 @@
 // cluster.ts: the members of one simulated cluster, and the operator who starts those that were
 // added to it.
-import { EtcdError } from '../../src/api/rpc-errors.js'
-import { RpcError } from '../../src/grpc/status.js'
+import { EtcdError } from '../../src/protocol/etcd/rpc-errors.js'
+import { RpcError } from '../../src/protocol/grpc/status.js'
 import type { ServiceParts } from '../../src/server/rpc/parts.js'
 import { SimulatedNetwork } from './network.js'
 import { SimulatedMember, type Surroundings } from './simulated-member.js'

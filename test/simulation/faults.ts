@@ -1,6 +1,6 @@
 // faults.ts: what goes wrong, and what operators do meanwhile. Each of these is a thing that the
 // design promises to survive, in any order and at any moment.
-import { type Message, MessageType } from '../../src/api/gen/raft.js'
+import { type Message, MessageType } from '../../src/protocol/etcd/gen/raft.js'
 import { type Cluster, tolerate } from './cluster.js'
 import type { NetworkConditions } from './network.js'
 import type { SimulatedMember } from './simulated-member.js'

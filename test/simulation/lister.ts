@@ -8,7 +8,7 @@ import {
   RangeResponse,
   RangeStreamResponse,
   TxnRequest,
-} from '../../src/api/gen/rpc.js'
+} from '../../src/protocol/etcd/gen/rpc.js'
 import { callStream, callUnary } from './calls.js'
 import type { History } from './history.js'
 import type { Ledger } from './ledger.js'

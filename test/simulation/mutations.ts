@@ -2,12 +2,17 @@
 // Everything is bent from outside: what a member recovers is wrapped, or a method of a part is
 // replaced while a simulation runs. A simulation that does not notice would not notice the same
 // mistake in the code either.
-import { type Entry, EntryType, type HardState, MessageType } from '../../src/api/gen/raft.js'
-import { Log } from '../../src/raft/log.js'
-import { RawNode } from '../../src/raft/raw-node.js'
-import { Tracker } from '../../src/raft/tracker.js'
+import {
+  type Entry,
+  EntryType,
+  type HardState,
+  MessageType,
+} from '../../src/protocol/etcd/gen/raft.js'
 import { Applier } from '../../src/server/apply.js'
 import { Node } from '../../src/server/node.js'
+import { Log } from '../../src/server/raft/log.js'
+import { RawNode } from '../../src/server/raft/raw-node.js'
+import { Tracker } from '../../src/server/raft/tracker.js'
 import type { Recovered } from '../../src/server/recovery/recover.js'
 import type { Wal } from '../../src/storage/wal/writer.js'
 import { FakeFiles } from '../support/fake-files.js'

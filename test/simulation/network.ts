@@ -1,7 +1,7 @@
 // network.ts: the network of a simulation, behind the interface that members know. It delays,
 // loses, repeats and reorders messages and cuts links, also in one direction only. Messages travel
 // as bytes, so that no member sees what another does to its own.
-import { Message, MessageType } from '../../src/api/gen/raft.js'
+import { Message, MessageType } from '../../src/protocol/etcd/gen/raft.js'
 import type { PeerHandlers, PeerTransport, SnapshotBody } from '../../src/server/peer/transport.js'
 import type { MemberRecord } from '../../src/storage/schema.js'
 import type { Life, VirtualTime } from './virtual-time.js'

@@ -4,8 +4,8 @@
 //
 // It is a generator that yields the condition for going on. Conditions are looked at after every
 // event, so a message that has just left can still be stopped.
-import { type Message, MessageType } from '../../src/api/gen/raft.js'
-import { PutRequest } from '../../src/api/gen/rpc.js'
+import { type Message, MessageType } from '../../src/protocol/etcd/gen/raft.js'
+import { PutRequest } from '../../src/protocol/etcd/gen/rpc.js'
 import { requestField } from '../../src/server/proposer.js'
 import type { Cluster } from './cluster.js'
 import { isKnownToAll } from './faults.js'

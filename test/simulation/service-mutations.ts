@@ -1,12 +1,13 @@
 // service-mutations.ts: mistakes in what stands on top of the log: leases, watchers, answers.
-import { Lessor } from '../../src/lease/lessor.js'
-import type { Store } from '../../src/mvcc/store.js'
-import { WatchHub } from '../../src/mvcc/watch-hub.js'
-import { WatchStream } from '../../src/mvcc/watch-stream.js'
+
 import { LeaderLeases } from '../../src/server/leader-leases.js'
 import { Node } from '../../src/server/node.js'
 import type { Recovered } from '../../src/server/recovery/recover.js'
 import { Headers } from '../../src/server/rpc/header.js'
+import { Lessor } from '../../src/storage/lease/lessor.js'
+import type { Store } from '../../src/storage/mvcc/store.js'
+import { WatchHub } from '../../src/storage/mvcc/watch-hub.js'
+import { WatchStream } from '../../src/storage/mvcc/watch-stream.js'
 import type { Mutation } from './mutation.js'
 import { lateRevocation } from './plots.js'
 import { replace } from './replace.js'

@@ -1,15 +1,16 @@
 // simulated-member.ts: one member of a simulated cluster: the real server without its client port,
 // on a disk, a clock and a network of the simulation. It can crash at any moment, and starts again
 // from what its disk has kept.
-import type { Entry, HardState } from '../../src/api/gen/raft.js'
+
 import type { Log } from '../../src/platform/log.js'
 import type { Random } from '../../src/platform/random.js'
-import { describeEntry, describeHardState } from '../../src/raft/describe.js'
-import type { MemoryStorage } from '../../src/raft/storage.js'
+import type { Entry, HardState } from '../../src/protocol/etcd/gen/raft.js'
 import { newTokens } from '../../src/server/auth-tokens.js'
 import { type ServerConfig, serverConfig } from '../../src/server/config.js'
 import { Member } from '../../src/server/member.js'
 import type { Joined } from '../../src/server/membership/join.js'
+import { describeEntry, describeHardState } from '../../src/server/raft/describe.js'
+import type { MemoryStorage } from '../../src/server/raft/storage.js'
 import { emptyState, type Recovered, recoverMember } from '../../src/server/recovery/recover.js'
 import type { ServiceParts } from '../../src/server/rpc/parts.js'
 import { openDataDir } from '../../src/storage/data-dir.js'

@@ -2,7 +2,7 @@
 // what goes wrong and when, and what clients ask for; so it replays exactly. First everything goes
 // wrong for a while, then the faults stop, and the cluster has to get on and to agree.
 import assert from 'node:assert/strict'
-import { Log } from '../../src/raft/log.js'
+import { Log } from '../../src/server/raft/log.js'
 import type { Recovered } from '../../src/server/recovery/recover.js'
 import { crc32c } from '../../src/storage/crc32c.js'
 import { seededRandom } from '../support/fake-files.js'

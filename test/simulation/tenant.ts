@@ -19,8 +19,8 @@ import {
   RangeRequest,
   RangeResponse,
   type ResponseHeader,
-} from '../../src/api/gen/rpc.js'
-import { EtcdError } from '../../src/api/rpc-errors.js'
+} from '../../src/protocol/etcd/gen/rpc.js'
+import { EtcdError } from '../../src/protocol/etcd/rpc-errors.js'
 import { callStream, callUnary } from './calls.js'
 import type { History } from './history.js'
 import type { Ledger } from './ledger.js'

@@ -3,8 +3,8 @@
 // of. Promised is: every event once, in order, whole revisions at a time; only a compaction may
 // take some, and then it is told from where on it may go on.
 import assert from 'node:assert/strict'
-import { type Event, Event_EventType } from '../../src/api/gen/kv.js'
-import { WatchRequest, WatchResponse } from '../../src/api/gen/rpc.js'
+import { type Event, Event_EventType } from '../../src/protocol/etcd/gen/kv.js'
+import { WatchRequest, WatchResponse } from '../../src/protocol/etcd/gen/rpc.js'
 import { callStream } from './calls.js'
 import type { Running, SimulatedMember } from './simulated-member.js'
 import type { VirtualTime } from './virtual-time.js'

@@ -1,6 +1,6 @@
 // What etcd 3.4 writes into its log to publish a member, byte by byte, and what is another kind.
 import { describe, expect, test } from 'vitest'
-import { InternalRaftRequest } from '../../src/api/gen/raft_internal.js'
+import { InternalRaftRequest } from '../../src/protocol/etcd/gen/raft_internal.js'
 import { Membership } from '../../src/server/membership/membership.js'
 import { applyV2Request } from '../../src/server/membership/published.js'
 import { decodeV2Request } from '../../src/storage/v2-request.js'

@@ -6,12 +6,12 @@
 import assert from 'node:assert/strict'
 import { rm } from 'node:fs/promises'
 import { setTimeout as sleep } from 'node:timers/promises'
+import type { Connection } from '../../src/connection/connection.js'
+import { prefixRange } from '../../src/connection/key-range.js'
 import {
   Compare_CompareResult as CompareResult,
   Compare_CompareTarget as CompareTarget,
-} from '../../src/api/gen/rpc.js'
-import type { Connection } from '../../src/connection/connection.js'
-import { prefixRange } from '../../src/connection/key-range.js'
+} from '../../src/protocol/etcd/gen/rpc.js'
 import { connected } from '../connection/connecting.js'
 import { isUnanswered } from '../server/recovery/unanswered.js'
 import { History } from '../simulation/history.js'

@@ -1,5 +1,5 @@
 // error-code.ts: with which of etcd's errors something is refused.
-import { EtcdError } from '../../src/api/rpc-errors.js'
+import { EtcdError } from '../../src/protocol/etcd/rpc-errors.js'
 
 /** Undefined when nothing is thrown; what is no EtcdError is thrown on. */
 export function codeOf(act: () => unknown): string | undefined {

@@ -1,8 +1,8 @@
 // fake-bucket.ts: a bucket in memory, whose users can be killed at any request. What a killed one
 // had asked for last is done or not, and nothing after it.
-import type { Bucket } from '../../src/bucket/bucket.js'
-import { BucketError } from '../../src/bucket/errors.js'
-import { Upload } from '../../src/bucket/upload.js'
+import type { Bucket } from '../../src/data/s3/bucket.js'
+import { BucketError } from '../../src/data/s3/errors.js'
+import { Upload } from '../../src/data/s3/upload.js'
 import { PowerFailure } from './fake-files.js'
 
 export class FakeBucket {

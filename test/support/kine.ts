@@ -6,7 +6,7 @@ import {
   RangeRequest,
   RangeResponse,
   StatusResponse,
-} from '../../src/api/gen/rpc.js'
+} from '../../src/protocol/etcd/gen/rpc.js'
 import { type FakeServer, startFakeServer, status } from '../connection/fake-server.js'
 
 export async function startKine(pairs: Readonly<Record<string, string>>): Promise<FakeServer> {

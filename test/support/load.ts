@@ -15,8 +15,8 @@ import {
   PutResponse,
   WatchRequest,
   WatchResponse,
-} from '../../src/api/gen/rpc.js'
-import type { Channel, ClientStream } from '../../src/grpc/channel.js'
+} from '../../src/protocol/etcd/gen/rpc.js'
+import type { Channel, ClientStream } from '../../src/protocol/grpc/client/channel.js'
 import { openPlainChannel } from './open-plain-channel.js'
 
 /** Several connections to one server, taken in turn. */

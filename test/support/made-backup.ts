@@ -1,15 +1,16 @@
 // made-backup.ts: a backup of a running server as a follower would have written it, but with the
 // times that a test or a picture wants.
-import { readChain } from '../../src/backup/chain.js'
-import { positionOf } from '../../src/backup/cluster.js'
-import { folderStore } from '../../src/backup/store.js'
-import { takeSnapshot } from '../../src/backup/take-snapshot.js'
-import { ChainWriter } from '../../src/backup/writer.js'
+
 import { openEnd } from '../../src/connection/key-range.js'
-import { clusterSource } from '../../src/keyspace/cluster.js'
+import { readChain } from '../../src/data/backup/chain.js'
+import { positionOf } from '../../src/data/backup/cluster.js'
+import { folderStore } from '../../src/data/backup/store.js'
+import { takeSnapshot } from '../../src/data/backup/take-snapshot.js'
+import { ChainWriter } from '../../src/data/backup/writer.js'
+import { clusterSource } from '../../src/data/keyspace/cluster.js'
 import { systemClock } from '../../src/platform/clock.js'
 import { systemFiles } from '../../src/platform/files.js'
-import { open } from '../keyspace/stores.js'
+import { open } from '../data/keyspace/stores.js'
 
 export interface MadeBackup {
   /** Writes every change since then; each came at its time, in milliseconds since 1970. */

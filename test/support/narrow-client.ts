@@ -1,8 +1,8 @@
 // narrow-client.ts: a client that takes nothing before it is asked for it. Its flow-control window
 // is 1 KiB, and what it has not read keeps the window closed: the server has to hold the rest.
 import { type ClientHttp2Session, connect } from 'node:http2'
-import type { ClientStream } from '../../src/grpc/channel.js'
-import { FrameReader, frame } from '../../src/grpc/frame.js'
+import type { ClientStream } from '../../src/protocol/grpc/client/channel.js'
+import { FrameReader, frame } from '../../src/protocol/grpc/frame.js'
 
 const windowBytes = 1024
 

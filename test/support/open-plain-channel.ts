@@ -1,13 +1,14 @@
 // open-plain-channel.ts: a channel that stays out of the way: no limits, no pings, no TLS, on the
 // machine's clock.
+
+import { systemClock } from '../../src/platform/clock.js'
+import { systemRandom } from '../../src/platform/random.js'
 import {
   type Address,
   type ChannelOptions,
   type DialingChannel,
   openChannel,
-} from '../../src/grpc/channel.js'
-import { systemClock } from '../../src/platform/clock.js'
-import { systemRandom } from '../../src/platform/random.js'
+} from '../../src/protocol/grpc/client/channel.js'
 
 /** A number is a port of this machine. */
 export function openPlainChannel(

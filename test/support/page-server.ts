@@ -1,6 +1,6 @@
 // page-server.ts: `tsctl ui` for a test, and the questions of its page without a browser.
 
-import type { Questions } from '../../src/screen/protocol.js'
+import type { Questions } from '../../src/cli/ui/model/protocol.js'
 import { tsctl } from '../conformance/tools.js'
 
 export interface PageServer {

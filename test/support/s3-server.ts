@@ -11,7 +11,7 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { createInterface } from 'node:readline'
 import { describe } from 'vitest'
-import { signedHeaders } from '../../src/bucket/signature.js'
+import { signedHeaders } from '../../src/data/s3/signature.js'
 import { freePorts } from './free-ports.js'
 
 export const isMinio = process.env.S3_SERVER === 'minio'

@@ -2,8 +2,8 @@
 // the body of the answer what it says, a line for each message of a stream.
 import { once } from 'node:events'
 import type { IncomingMessage, ServerResponse } from 'node:http'
-import { type Handler, peerOf, type ServerCall } from '../../grpc/server.js'
-import { RpcError, Status } from '../../grpc/status.js'
+import { type Handler, peerOf, type ServerCall } from '../../protocol/grpc/server/server.js'
+import { RpcError, Status } from '../../protocol/grpc/status.js'
 import {
   exchange,
   failureOf,

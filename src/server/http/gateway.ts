@@ -5,10 +5,15 @@
 //
 // One answer is one JSON object. A stream is an object {"result":...} for each message, and a last
 // one {"error":...} if it fails. Calls with a stream of requests take objects one after the other.
-import { type Json, parseJson } from '../../api/exact-json.js'
-import { methods } from '../../api/gen/schema.js'
-import { type Handler, rpcErrorOf, type ServerCall, type ServerStream } from '../../grpc/server.js'
-import { RpcError, Status, type StatusCode } from '../../grpc/status.js'
+import { type Json, parseJson } from '../../protocol/etcd/exact-json.js'
+import { methods } from '../../protocol/etcd/gen/schema.js'
+import {
+  type Handler,
+  rpcErrorOf,
+  type ServerCall,
+  type ServerStream,
+} from '../../protocol/grpc/server/server.js'
+import { RpcError, Status, type StatusCode } from '../../protocol/grpc/status.js'
 import { rpcPath } from './gateway-paths.js'
 import { decodeToJson, encodeJson } from './json.js'
 

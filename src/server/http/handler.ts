@@ -2,10 +2,10 @@
 // ask, and the JSON gateway.
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Duplex } from 'node:stream'
-import { clusterVersion, etcdVersion } from '../../api/version.js'
-import { openFilesMax } from '../../grpc/connection-room.js'
-import { type Handler, peerOf } from '../../grpc/server.js'
 import type { Clock } from '../../platform/clock.js'
+import { clusterVersion, etcdVersion } from '../../protocol/etcd/version.js'
+import { openFilesMax } from '../../protocol/grpc/server/connection-room.js'
+import { type Handler, peerOf } from '../../protocol/grpc/server/server.js'
 import { memberHex } from '../../storage/schema.js'
 import { requestOverheadBytes } from '../config.js'
 import type { Metrics } from '../metrics/registry.js'

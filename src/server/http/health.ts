@@ -1,7 +1,7 @@
 // health.ts: whether the member is well, for machines that ask by HTTP. /health is the older
 // question, answered as JSON which, as in etcd, calls itself plain text; /livez (is it alive:
 // restart it if not) and /readyz (may it be given requests) are lists of named checks.
-import { AlarmType } from '../../api/gen/rpc.js'
+import { AlarmType } from '../../protocol/etcd/gen/rpc.js'
 import { isMemoryFull } from '../quota.js'
 import type { ServiceParts } from '../rpc/parts.js'
 import { type Reply, text, textError } from './reply.js'

@@ -2,14 +2,14 @@
 // the .proto files or in lowerCamel case, 64-bit numbers as strings or numbers, enums by name or
 // number; what nobody knows is skipped. Answers spell fields as the .proto files do, write 64-bit
 // numbers as strings, bytes as base64, enums by name, and leave out what is zero.
-import { type Json, jsonString } from '../../api/exact-json.js'
-import * as auth from '../../api/gen/auth.js'
-import * as election from '../../api/gen/election.js'
-import * as kv from '../../api/gen/kv.js'
-import * as lock from '../../api/gen/lock.js'
-import * as rpc from '../../api/gen/rpc.js'
-import { enums, messages } from '../../api/gen/schema.js'
-import { RpcError, Status } from '../../grpc/status.js'
+import { type Json, jsonString } from '../../protocol/etcd/exact-json.js'
+import * as auth from '../../protocol/etcd/gen/auth.js'
+import * as election from '../../protocol/etcd/gen/election.js'
+import * as kv from '../../protocol/etcd/gen/kv.js'
+import * as lock from '../../protocol/etcd/gen/lock.js'
+import * as rpc from '../../protocol/etcd/gen/rpc.js'
+import { enums, messages } from '../../protocol/etcd/gen/schema.js'
+import { RpcError, Status } from '../../protocol/grpc/status.js'
 
 type Codec = rpc.MessageFns<unknown>
 

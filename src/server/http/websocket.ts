@@ -5,9 +5,9 @@
 import type { IncomingMessage } from 'node:http'
 import type { Duplex } from 'node:stream'
 import type { WebSocket } from 'ws'
-import { MessageQueue } from '../../grpc/message-queue.js'
-import { RpcError, Status } from '../../grpc/status.js'
 import type { Clock, Timer } from '../../platform/clock.js'
+import { MessageQueue } from '../../protocol/grpc/message-queue.js'
+import { RpcError, Status } from '../../protocol/grpc/status.js'
 
 /** How long a client may take to leave after our goodbye. */
 const closeGraceMs = 5_000

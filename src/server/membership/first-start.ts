@@ -7,12 +7,13 @@
 // they are asked before anything is written. When nobody answers, as when all start together, etcd
 // goes on regardless. Here the member waits: until one of the others vouches for it, it takes no
 // part in elections and writes, which need another member anyway.
-import type { Store } from '../../mvcc/store.js'
+
 import type { Clock, Timer } from '../../platform/clock.js'
 import type { Log } from '../../platform/log.js'
-import type { MemoryStorage } from '../../raft/storage.js'
+import type { Store } from '../../storage/mvcc/store.js'
 import { type MemberRecord, memberHex } from '../../storage/schema.js'
 import { ConfigError } from '../config.js'
+import type { MemoryStorage } from '../raft/storage.js'
 import type { Membership } from './membership.js'
 
 /** The members as this one of the others knows them. @throws when it does not answer */

@@ -1,7 +1,7 @@
 // join.ts: what a member without a past asks the others before anything is written. To join, it
 // asks those named in --initial-cluster for their list, finds itself in it by its peer URLs, and
 // takes its id and the cluster's from there. Nobody may know it from an earlier life, in any case.
-import { clusterVersion } from '../../api/version.js'
+import { clusterVersion } from '../../protocol/etcd/version.js'
 import type { MemberRecord } from '../../storage/schema.js'
 import { ConfigError, firstMembers, type ServerConfig } from '../config.js'
 import { type AskOptions, askVersion, getMembers, isDowngradeEnabled } from '../peer/client.js'

@@ -1,10 +1,11 @@
 // membership.ts: who belongs to the cluster. Changes come out of the log, one at a time, and every
 // member applies the same checks to the same state, so all agree on which changes took effect.
 // A removed id is remembered for ever: its owner may be alive and must not come back by accident.
-import { type ConfChange, ConfChangeType, ConfState } from '../../api/gen/raft.js'
-import { EtcdError } from '../../api/rpc-errors.js'
-import { clusterVersion } from '../../api/version.js'
+
 import type { LogFields } from '../../platform/log.js'
+import { type ConfChange, ConfChangeType, ConfState } from '../../protocol/etcd/gen/raft.js'
+import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
+import { clusterVersion } from '../../protocol/etcd/version.js'
 import {
   type DowngradeRecord,
   decodeMember,

@@ -3,13 +3,17 @@
 // leader that dies or a connection that breaks, and nothing else needs to happen before the next
 // attempt: it is made again by the clock until it is heard. A lone member that gets company tells
 // it, too.
-import { millisecondsText } from '../../api/duration.js'
-import { jsonString } from '../../api/exact-json.js'
-import { ClusterMemberAttrSetRequest, ClusterVersionSetRequest } from '../../api/gen/membership.js'
-import { EtcdError } from '../../api/rpc-errors.js'
-import { clusterVersion, etcdVersion } from '../../api/version.js'
+
 import type { Clock } from '../../platform/clock.js'
 import type { Log } from '../../platform/log.js'
+import { millisecondsText } from '../../protocol/etcd/duration.js'
+import { jsonString } from '../../protocol/etcd/exact-json.js'
+import {
+  ClusterMemberAttrSetRequest,
+  ClusterVersionSetRequest,
+} from '../../protocol/etcd/gen/membership.js'
+import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
+import { clusterVersion, etcdVersion } from '../../protocol/etcd/version.js'
 import { type MemberRecord, memberHex } from '../../storage/schema.js'
 import { versionPath } from '../../storage/v2-request.js'
 import type { Node } from '../node.js'

@@ -1,8 +1,8 @@
 // published.ts: what the log says of members that have told their names and client URLs.
-import { parseJson } from '../../api/exact-json.js'
-import { type Entry, EntryType } from '../../api/gen/raft.js'
-import { InternalRaftRequest } from '../../api/gen/raft_internal.js'
-import type { Request } from '../../api/gen/v2.js'
+import { parseJson } from '../../protocol/etcd/exact-json.js'
+import { type Entry, EntryType } from '../../protocol/etcd/gen/raft.js'
+import { InternalRaftRequest } from '../../protocol/etcd/gen/raft_internal.js'
+import type { Request } from '../../protocol/etcd/gen/v2.js'
 import { type MemberRecord, parseMemberHex } from '../../storage/schema.js'
 import { decodeV2Request, versionPath } from '../../storage/v2-request.js'
 import { Membership } from './membership.js'

@@ -2,10 +2,11 @@
 // log it must leave a cluster that can still decide: enough members that have started, and enough
 // that this one has been in touch with for a while. What the change itself requires is checked
 // again when it is applied (membership.ts), where all members see the same state.
-import { ConfChangeType } from '../../api/gen/raft.js'
-import { MemberUrlError, memberUrl } from '../../api/member-url.js'
-import { EtcdError } from '../../api/rpc-errors.js'
+
 import type { Clock } from '../../platform/clock.js'
+import { ConfChangeType } from '../../protocol/etcd/gen/raft.js'
+import { MemberUrlError, memberUrl } from '../../protocol/etcd/member-url.js'
+import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { memberId as newMemberId, parsePeerUrls } from '../../storage/initial-cluster.js'
 import { encodeMember, type MemberRecord } from '../../storage/schema.js'
 import type { Node, ProposalTerms } from '../node.js'

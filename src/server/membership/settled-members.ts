@@ -3,8 +3,8 @@
 // them there, but takes what the newest .snap file and the log after it say. Raft is told by those
 // too, here as in every etcd up to 3.6, so they decide, and the database only adds what it knows.
 // The version of the cluster, too, is missing from a database of etcd 3.4.
-import { ConfChange, type Entry, EntryType } from '../../api/gen/raft.js'
-import { EtcdError } from '../../api/rpc-errors.js'
+import { ConfChange, type Entry, EntryType } from '../../protocol/etcd/gen/raft.js'
+import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import type { MemberRecord } from '../../storage/schema.js'
 import type { SnapFile, SnapMember } from '../../storage/snap-file.js'
 import { decodeV2Request, versionPath } from '../../storage/v2-request.js'

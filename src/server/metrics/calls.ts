@@ -1,9 +1,10 @@
 // calls.ts: what calls come in and how they end, counted around every handler.
-import { methods as schemas } from '../../api/gen/schema.js'
-import { messageHeadBytes } from '../../grpc/frame.js'
-import { type Handler, rpcErrorOf, type ServerStream } from '../../grpc/server.js'
-import { statusName, statusNames } from '../../grpc/status.js'
+
 import type { Clock } from '../../platform/clock.js'
+import { methods as schemas } from '../../protocol/etcd/gen/schema.js'
+import { messageHeadBytes } from '../../protocol/grpc/frame.js'
+import { type Handler, rpcErrorOf, type ServerStream } from '../../protocol/grpc/server/server.js'
+import { statusName, statusNames } from '../../protocol/grpc/status.js'
 import { streaming, streamWith, unary } from '../rpc/handlers.js'
 import type { ServiceParts } from '../rpc/parts.js'
 import type { SlowRequests } from '../slow-requests.js'

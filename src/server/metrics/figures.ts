@@ -1,9 +1,10 @@
 // figures.ts: what a member counts and times where it happens; member.ts shows it to
 // Prometheus. Nothing is decided by these figures, and applying takes no other notice of the clock.
-import { millisecondsText } from '../../api/duration.js'
-import { type Message, MessageType } from '../../api/gen/raft.js'
+
 import type { Clock } from '../../platform/clock.js'
 import type { Log } from '../../platform/log.js'
+import { millisecondsText } from '../../protocol/etcd/duration.js'
+import { type Message, MessageType } from '../../protocol/etcd/gen/raft.js'
 import { memberHex } from '../../storage/schema.js'
 import type { Platform } from '../platform.js'
 import { Counter, exponential, Histogram } from './registry.js'

@@ -2,9 +2,9 @@
 // its log, its store, its process. What is counted as it happens stands where it happens.
 
 import { readdirSync, readFileSync } from 'node:fs'
-import { AlarmType } from '../../api/gen/rpc.js'
-import { etcdVersion } from '../../api/version.js'
-import { openFilesMax } from '../../grpc/connection-room.js'
+import { AlarmType } from '../../protocol/etcd/gen/rpc.js'
+import { etcdVersion } from '../../protocol/etcd/version.js'
+import { openFilesMax } from '../../protocol/grpc/server/connection-room.js'
 import { memberHex } from '../../storage/schema.js'
 import { defaultQuotaBytes } from '../config.js'
 import type { ServiceParts } from '../rpc/parts.js'

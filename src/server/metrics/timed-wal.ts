@@ -1,6 +1,6 @@
 // timed-wal.ts: a log that takes its own time: how long the disk needs to sync is the first figure
 // that one looks at when a cluster is slow.
-import { millisecondsText } from '../../api/duration.js'
+import { millisecondsText } from '../../protocol/etcd/duration.js'
 import type { Wal } from '../../storage/wal/writer.js'
 import type { Platform } from '../platform.js'
 import { diskBuckets } from './figures.js'

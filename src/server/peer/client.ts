@@ -1,10 +1,11 @@
 // client.ts: what a member asks another one outside of raft, each a short HTTP request. Ids in JSON
 // bodies are numbers of 64 bits, so they are read without rounding.
-import { type Json, parseJson } from '../../api/exact-json.js'
-import { LeaseInternalRequest, LeaseInternalResponse } from '../../api/gen/lease.js'
-import { LeaseKeepAliveRequest, LeaseKeepAliveResponse } from '../../api/gen/rpc.js'
-import { EtcdError, etcdErrorCode } from '../../api/rpc-errors.js'
+
 import { type Clock, systemClock } from '../../platform/clock.js'
+import { type Json, parseJson } from '../../protocol/etcd/exact-json.js'
+import { LeaseInternalRequest, LeaseInternalResponse } from '../../protocol/etcd/gen/lease.js'
+import { LeaseKeepAliveRequest, LeaseKeepAliveResponse } from '../../protocol/etcd/gen/rpc.js'
+import { EtcdError, etcdErrorCode } from '../../protocol/etcd/rpc-errors.js'
 import { type MemberRecord, memberFrom, memberHex } from '../../storage/schema.js'
 import { headerName, isOfOther, otherCluster, parseId } from './identity.js'
 import { promotePath, promotionErrors } from './member-routes.js'

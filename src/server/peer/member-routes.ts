@@ -1,11 +1,11 @@
 // member-routes.ts: what others ask outside of raft: who the members are and what they speak,
 // leases as only the leader knows them, hashes to compare.
 import type { IncomingMessage, ServerResponse } from 'node:http'
-import { parseJson } from '../../api/exact-json.js'
-import { LeaseInternalRequest, LeaseInternalResponse } from '../../api/gen/lease.js'
-import { LeaseKeepAliveRequest, LeaseKeepAliveResponse } from '../../api/gen/rpc.js'
-import { EtcdError } from '../../api/rpc-errors.js'
 import type { Clock } from '../../platform/clock.js'
+import { parseJson } from '../../protocol/etcd/exact-json.js'
+import { LeaseInternalRequest, LeaseInternalResponse } from '../../protocol/etcd/gen/lease.js'
+import { LeaseKeepAliveRequest, LeaseKeepAliveResponse } from '../../protocol/etcd/gen/rpc.js'
+import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { encodeMember, type MemberRecord, memberHex } from '../../storage/schema.js'
 import { answer, answerJson, refuse, refuseJson, refuseMethod, wholeBody } from './answer.js'
 import { headerName, isOfOther, otherCluster } from './identity.js'

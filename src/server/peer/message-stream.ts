@@ -5,7 +5,7 @@
 // Messages are written as etcd 3.4 and 3.5 write them: every scalar even when it is zero, and a
 // snapshot without content where there is none. All versions read that. A message from 0 to 0 is a
 // sign of life that never reaches raft.
-import { Entry, Message, MessageType, Snapshot } from '../../api/gen/raft.js'
+import { Entry, Message, MessageType, Snapshot } from '../../protocol/etcd/gen/raft.js'
 import { encodeUint64 } from '../../storage/schema.js'
 import { prefixRoomBytes, writeEntryHead } from '../../storage/wal/record.js'
 

@@ -3,8 +3,8 @@
 import { X509Certificate } from 'node:crypto'
 import type { RequestOptions } from 'node:https'
 import { checkServerIdentity } from 'node:tls'
-import { type MemberUrl, memberUrl } from '../../api/member-url.js'
-import type { TlsOptions } from '../../grpc/address.js'
+import { type MemberUrl, memberUrl } from '../../protocol/etcd/member-url.js'
+import type { TlsOptions } from '../../protocol/grpc/address.js'
 
 /** How this member proves itself to others and checks them; for http URLs it means nothing. */
 export interface PeerTls extends TlsOptions {

@@ -6,7 +6,7 @@
 //                       a request of its own (pipeline.ts)
 //     a snapshot        a request of its own (snapshot-sender.ts)
 import type { ServerResponse } from 'node:http'
-import { type Message, MessageType } from '../../api/gen/raft.js'
+import { type Message, MessageType } from '../../protocol/etcd/gen/raft.js'
 import { memberHex } from '../../storage/schema.js'
 import {
   newAppendEncoder,

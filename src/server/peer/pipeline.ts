@@ -1,9 +1,10 @@
 // pipeline.ts: messages to a peer as requests of their own: POST /raft, a few at a time. The way
 // for a message while the peer has not dialled the stream for it, and the only way to one that is
 // no member yet.
-import type { Message } from '../../api/gen/raft.js'
+
 import type { Clock } from '../../platform/clock.js'
 import type { Log } from '../../platform/log.js'
+import type { Message } from '../../protocol/etcd/gen/raft.js'
 import { type Identity, identityHeaders } from './identity.js'
 import { encodeMessage } from './message-stream.js'
 import type { PeerTlsSource, UrlPicker } from './peer-url.js'

@@ -3,8 +3,8 @@ import type { ClientRequest } from 'node:http'
 import http from 'node:http'
 import https from 'node:https'
 import { TLSSocket } from 'node:tls'
-import { alertText, tlsAlert } from '../../grpc/tls-alert.js'
 import type { Clock, Timer } from '../../platform/clock.js'
+import { alertText, tlsAlert } from '../../protocol/grpc/tls/tls-alert.js'
 import { type PeerTlsSource, requestTarget } from './peer-url.js'
 
 /** An answer is a word or a list of members; what is longer comes from no peer. */

@@ -2,8 +2,8 @@
 // order of the checks is etcd's, and so are the answers: a dialler decides by them whether to dial
 // again, and a member that was removed learns it here.
 import type { IncomingMessage, ServerResponse } from 'node:http'
-import { type Message, MessageType } from '../../api/gen/raft.js'
 import type { Clock } from '../../platform/clock.js'
+import { type Message, MessageType } from '../../protocol/etcd/gen/raft.js'
 import { memberHex } from '../../storage/schema.js'
 import {
   answer,

@@ -5,7 +5,7 @@
 // cut off. When it was, the connection may never get going again, or only after a pause as long as
 // the cut, while the peer is back and waits. So a transfer that stood still from the moment when
 // the streams of the peer broke until they are up again is ended, and raft begins another one.
-import type { Message } from '../../api/gen/raft.js'
+import type { Message } from '../../protocol/etcd/gen/raft.js'
 import { memberHex } from '../../storage/schema.js'
 import { identityHeaders } from './identity.js'
 import { framed } from './message-stream.js'

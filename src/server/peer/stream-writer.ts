@@ -2,8 +2,8 @@
 // that never ends. Messages of one turn go out together. While the peer is slow they wait, up to a
 // limit; a write that takes too long ends the stream, and the peer dials again.
 import type { ServerResponse } from 'node:http'
-import type { Message } from '../../api/gen/raft.js'
 import type { Clock, Timer } from '../../platform/clock.js'
+import type { Message } from '../../protocol/etcd/gen/raft.js'
 import type { StreamEncoder } from './message-stream.js'
 import { operationTimeoutMs } from './post.js'
 

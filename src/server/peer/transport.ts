@@ -1,8 +1,8 @@
 // transport.ts: how members reach each other, as the rest of the server sees it. Messages go out
 // without waiting and may be lost: raft survives loss, not a loop that stands still. What comes in
 // goes to the handlers. The protocol underneath is etcd's, so a peer may be a real etcd.
-import type { Message } from '../../api/gen/raft.js'
-import type { ListenAt } from '../../grpc/server.js'
+import type { Message } from '../../protocol/etcd/gen/raft.js'
+import type { ListenAt } from '../../protocol/grpc/server/server.js'
 import type { MemberRecord } from '../../storage/schema.js'
 
 export interface PeerTransport {

@@ -2,12 +2,12 @@
 //
 // What is captured is a view that later writes leave alone, so that it can be written while
 // requests go on.
-import type { AppliedState } from '../../apply/state.js'
-import type { AuthRecords } from '../../auth/store.js'
-import type { Lessor } from '../../lease/lessor.js'
-import type { Store } from '../../mvcc/store.js'
-import type { WatchHub } from '../../mvcc/watch-hub.js'
+import type { AppliedState } from '../../storage/apply/state.js'
+import type { AuthRecords } from '../../storage/auth/store.js'
 import type { Bucket, Item } from '../../storage/bbolt/writer.js'
+import type { Lessor } from '../../storage/lease/lessor.js'
+import type { Store } from '../../storage/mvcc/store.js'
+import type { WatchHub } from '../../storage/mvcc/watch-hub.js'
 import * as schema from '../../storage/schema.js'
 import type { Membership } from '../membership/membership.js'
 

@@ -8,9 +8,9 @@
 // and rests in proportion to what it costs. Writing all of a large database anew never holds up a
 // stop: what is not on its way to the disk in half a second stays in the log alone.
 import { setImmediate } from 'node:timers/promises'
-import type { Entry } from '../../api/gen/raft.js'
 import type { Timer } from '../../platform/clock.js'
 import { firstError, isFull } from '../../platform/system-error.js'
+import type { Entry } from '../../protocol/etcd/gen/raft.js'
 import type { Applier } from '../apply.js'
 import type { ServerConfig } from '../config.js'
 import type { Figures } from '../metrics/figures.js'

@@ -6,8 +6,9 @@
 //
 // A crash between the last two steps leaves a log that starts after the database: recovery finds
 // INDEX.snap.db and puts it in its place.
-import type { Message, Snapshot } from '../../api/gen/raft.js'
+
 import type { Files } from '../../platform/files.js'
+import type { Message, Snapshot } from '../../protocol/etcd/gen/raft.js'
 import { snapOf, writeRaftSnapshot } from '../../storage/snap-file.js'
 import { settleMembers } from '../membership/settled-members.js'
 import type { Platform } from '../platform.js'

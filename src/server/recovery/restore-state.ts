@@ -1,7 +1,8 @@
 // restore-state.ts: the state of a member from the buckets of a database: what captureBuckets() of
 // checkpoint.ts wrote, or etcd.
-import { attachKeys, collect, restoreAllButKeys } from '../../apply/restore.js'
+
 import type { Files } from '../../platform/files.js'
+import { attachKeys, collect, restoreAllButKeys } from '../../storage/apply/restore.js'
 import { type Database, openDatabase } from '../../storage/bbolt/reader.js'
 import * as schema from '../../storage/schema.js'
 import type { Position, State } from './checkpoint.js'

@@ -1,10 +1,10 @@
 // access.ts: who is calling, and which calls are for whom. Calls about keys are not here: they are
 // for whoever may read or write these keys (../permission.ts), which reads find out when they read
 // and writes when they come out of the log.
-import { EtcdError } from '../../api/rpc-errors.js'
-import type { AuthStore } from '../../auth/store.js'
-import type { Identity } from '../../auth/token.js'
-import type { ServerCall } from '../../grpc/server.js'
+import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
+import type { ServerCall } from '../../protocol/grpc/server/server.js'
+import type { AuthStore } from '../../storage/auth/store.js'
+import type { Identity } from '../../storage/auth/token.js'
 import type { IndexWait } from '../wait.js'
 
 /** What a method asks of its caller while authentication is on. */

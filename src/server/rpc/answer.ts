@@ -6,12 +6,12 @@ import {
   writeEncoded,
   writeField,
   writeNumber,
-} from '../../api/fields.js'
-import type { RangeRequest } from '../../api/gen/rpc.js'
-import { writeVarint } from '../../api/varint.js'
-import type { RangeResult } from '../../apply/range.js'
-import type { OpResult, TxnResult } from '../../apply/txn.js'
-import type { Stored } from '../../mvcc/key-index.js'
+} from '../../protocol/etcd/fields.js'
+import type { RangeRequest } from '../../protocol/etcd/gen/rpc.js'
+import { writeVarint } from '../../protocol/etcd/varint.js'
+import type { RangeResult } from '../../storage/apply/range.js'
+import type { OpResult, TxnResult } from '../../storage/apply/txn.js'
+import type { Stored } from '../../storage/mvcc/key-index.js'
 import { operationHeader } from './header.js'
 
 export function rangeAnswer(

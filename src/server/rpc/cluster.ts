@@ -1,5 +1,5 @@
 // cluster.ts: the Cluster service. Its headers carry no revision.
-import * as rpc from '../../api/gen/rpc.js'
+import * as rpc from '../../protocol/etcd/gen/rpc.js'
 import type { MemberRecord } from '../../storage/schema.js'
 import { type MethodTable, service, unary } from './handlers.js'
 import type { ServiceParts } from './parts.js'

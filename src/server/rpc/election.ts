@@ -1,11 +1,16 @@
 // election.ts: the Election service: who leads is who has held a place in the queue longest, and
 // what the leader proclaims is the value of its key. Keys are laid out as etcd's clients lay them.
-import * as election from '../../api/gen/election.js'
-import type { KeyValue } from '../../api/gen/kv.js'
-import type { DeepPartial, RequestOp, ResponseHeader, TxnResponse } from '../../api/gen/rpc.js'
-import type { ServerCall, ServerStream } from '../../grpc/server.js'
-import type { WatchEvent } from '../../mvcc/watch-event.js'
-import type { WatchHub } from '../../mvcc/watch-hub.js'
+import * as election from '../../protocol/etcd/gen/election.js'
+import type { KeyValue } from '../../protocol/etcd/gen/kv.js'
+import type {
+  DeepPartial,
+  RequestOp,
+  ResponseHeader,
+  TxnResponse,
+} from '../../protocol/etcd/gen/rpc.js'
+import type { ServerCall, ServerStream } from '../../protocol/grpc/server/server.js'
+import type { WatchEvent } from '../../storage/mvcc/watch-event.js'
+import type { WatchHub } from '../../storage/mvcc/watch-hub.js'
 import { type MethodTable, service, streaming, unary } from './handlers.js'
 import {
   asUnknown,

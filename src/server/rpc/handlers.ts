@@ -1,6 +1,11 @@
 // handlers.ts: how a service writes down its methods.
-import { unframed } from '../../grpc/frame.js'
-import type { Handler, ServerStream, StreamHandler, UnaryHandler } from '../../grpc/server.js'
+import { unframed } from '../../protocol/grpc/frame.js'
+import type {
+  Handler,
+  ServerStream,
+  StreamHandler,
+  UnaryHandler,
+} from '../../protocol/grpc/server/server.js'
 import type { Outcome } from '../apply.js'
 
 export type MethodTable = readonly (readonly [path: string, handler: Handler])[]

@@ -4,8 +4,8 @@
 // The revision is the one at which the request was applied or read, and the caller must have kept
 // it: by the time of the answer the store may have gone on.
 
-import { numberSize, writeNumber } from '../../api/fields.js'
-import { ResponseHeader } from '../../api/gen/rpc.js'
+import { numberSize, writeNumber } from '../../protocol/etcd/fields.js'
+import { ResponseHeader } from '../../protocol/etcd/gen/rpc.js'
 
 export class Headers {
   readonly #ids: Uint8Array

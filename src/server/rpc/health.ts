@@ -5,9 +5,9 @@ import {
   HealthCheckResponse,
   HealthListResponse,
   HealthCheckResponse_ServingStatus as Serving,
-} from '../../api/gen/health.js'
-import type { ServerStream } from '../../grpc/server.js'
-import { RpcError, Status } from '../../grpc/status.js'
+} from '../../protocol/etcd/gen/health.js'
+import type { ServerStream } from '../../protocol/grpc/server/server.js'
+import { RpcError, Status } from '../../protocol/grpc/status.js'
 import { type MethodTable, service, streaming, unary } from './handlers.js'
 
 export function healthService(): MethodTable {

@@ -1,6 +1,6 @@
 // kv.ts: the KV service: reads from the local store once it is known to be fresh, writes through
 // the log.
-import { bytesField } from '../../api/fields.js'
+import { bytesField } from '../../protocol/etcd/fields.js'
 import {
   CompactionRequest,
   CompactionResponse,
@@ -9,13 +9,19 @@ import {
   RangeRequest,
   type RequestOp,
   TxnRequest,
-} from '../../api/gen/rpc.js'
-import { EtcdError } from '../../api/rpc-errors.js'
-import { checkRead, checkTxn } from '../../apply/permission.js'
-import { checkRange, executeRange } from '../../apply/range.js'
-import { checkPath, choosePath, executeReads, isReadOnly, isSerializable } from '../../apply/txn.js'
-import type { Identity } from '../../auth/token.js'
-import type { ServerCall, ServerStream } from '../../grpc/server.js'
+} from '../../protocol/etcd/gen/rpc.js'
+import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
+import type { ServerCall, ServerStream } from '../../protocol/grpc/server/server.js'
+import { checkRead, checkTxn } from '../../storage/apply/permission.js'
+import { checkRange, executeRange } from '../../storage/apply/range.js'
+import {
+  checkPath,
+  choosePath,
+  executeReads,
+  isReadOnly,
+  isSerializable,
+} from '../../storage/apply/txn.js'
+import type { Identity } from '../../storage/auth/token.js'
 import type { Outcome } from '../apply.js'
 import { type ProposeOptions, type RequestField, requestField } from '../proposer.js'
 import { putCost, txnCost } from '../request-cost.js'

@@ -1,9 +1,9 @@
 // lease.ts: the Lease service. Grants and revocations go through the log; a renewal is a matter
 // of the leader's clock alone.
-import * as rpc from '../../api/gen/rpc.js'
-import { EtcdError } from '../../api/rpc-errors.js'
-import { checkLease } from '../../apply/permission.js'
-import type { ServerCall, ServerStream } from '../../grpc/server.js'
+import * as rpc from '../../protocol/etcd/gen/rpc.js'
+import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
+import type { ServerCall, ServerStream } from '../../protocol/grpc/server/server.js'
+import { checkLease } from '../../storage/apply/permission.js'
 import { requestField } from '../proposer.js'
 import { leaseGrantCost } from '../request-cost.js'
 import { expected, type MethodTable, service, streaming, unary } from './handlers.js'

@@ -1,13 +1,18 @@
 // lock.ts: the Lock service: a lock that lives in the server, for clients that have no recipe of
 // their own. The layout of the keys is that of etcd's clients, so that both exclude each other.
-import type { KeyValue } from '../../api/gen/kv.js'
-import { LockRequest, LockResponse, UnlockRequest, UnlockResponse } from '../../api/gen/lock.js'
-import * as rpc from '../../api/gen/rpc.js'
-import { type Handler, rpcErrorOf, type ServerCall } from '../../grpc/server.js'
-import { RpcError, Status } from '../../grpc/status.js'
-import type { WatchEvent } from '../../mvcc/watch-event.js'
-import type { WatchHub } from '../../mvcc/watch-hub.js'
-import { WatchStream } from '../../mvcc/watch-stream.js'
+import type { KeyValue } from '../../protocol/etcd/gen/kv.js'
+import {
+  LockRequest,
+  LockResponse,
+  UnlockRequest,
+  UnlockResponse,
+} from '../../protocol/etcd/gen/lock.js'
+import * as rpc from '../../protocol/etcd/gen/rpc.js'
+import { type Handler, rpcErrorOf, type ServerCall } from '../../protocol/grpc/server/server.js'
+import { RpcError, Status } from '../../protocol/grpc/status.js'
+import type { WatchEvent } from '../../storage/mvcc/watch-event.js'
+import type { WatchHub } from '../../storage/mvcc/watch-hub.js'
+import { WatchStream } from '../../storage/mvcc/watch-stream.js'
 import { type MethodTable, service, unary } from './handlers.js'
 import type { ServiceParts } from './parts.js'
 

@@ -1,11 +1,11 @@
 // maintenance.ts: the Maintenance service: what a member says of itself, its alarms, its hashes,
 // and its database as a stream.
-import { DowngradeInfoSetRequest } from '../../api/gen/membership.js'
-import * as rpc from '../../api/gen/rpc.js'
-import { EtcdError } from '../../api/rpc-errors.js'
-import { clusterVersion, etcdVersion } from '../../api/version.js'
-import type { ServerCall } from '../../grpc/server.js'
-import { RpcError, Status } from '../../grpc/status.js'
+import { DowngradeInfoSetRequest } from '../../protocol/etcd/gen/membership.js'
+import * as rpc from '../../protocol/etcd/gen/rpc.js'
+import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
+import { clusterVersion, etcdVersion } from '../../protocol/etcd/version.js'
+import type { ServerCall } from '../../protocol/grpc/server/server.js'
+import { RpcError, Status } from '../../protocol/grpc/status.js'
 import { crc32c } from '../../storage/crc32c.js'
 import { metaKey } from '../../storage/schema.js'
 import { defaultQuotaBytes } from '../config.js'

@@ -1,13 +1,13 @@
 // parts.ts: what the services of one member share.
 
-import type { Alarms } from '../../apply/alarm.js'
-import type { AuthStore } from '../../auth/store.js'
-import type { Lessor } from '../../lease/lessor.js'
-import type { Store } from '../../mvcc/store.js'
-import type { WatchHub } from '../../mvcc/watch-hub.js'
 import type { Clock } from '../../platform/clock.js'
 import type { Log } from '../../platform/log.js'
+import type { Alarms } from '../../storage/apply/alarm.js'
+import type { AuthStore } from '../../storage/auth/store.js'
 import type { Bucket } from '../../storage/bbolt/writer.js'
+import type { Lessor } from '../../storage/lease/lessor.js'
+import type { Store } from '../../storage/mvcc/store.js'
+import type { WatchHub } from '../../storage/mvcc/watch-hub.js'
 import type { ServerConfig } from '../config.js'
 import type { LeaderLeases } from '../leader-leases.js'
 import type { Membership } from '../membership/membership.js'

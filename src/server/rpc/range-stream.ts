@@ -7,10 +7,10 @@ import {
   RangeRequest_SortOrder as Order,
   type RangeRequest,
   RangeRequest_SortTarget as Target,
-} from '../../api/gen/rpc.js'
-import { executeRange, type RangeResult, type Reader, rangeEnd } from '../../apply/range.js'
-import { RpcError, Status } from '../../grpc/status.js'
-import type { Stored } from '../../mvcc/key-index.js'
+} from '../../protocol/etcd/gen/rpc.js'
+import { RpcError, Status } from '../../protocol/grpc/status.js'
+import { executeRange, type RangeResult, type Reader, rangeEnd } from '../../storage/apply/range.js'
+import type { Stored } from '../../storage/mvcc/key-index.js'
 
 const firstChunkKeys = 10
 

@@ -1,6 +1,11 @@
 // services.ts: the table of all methods that one member answers.
-import { EtcdError } from '../../api/rpc-errors.js'
-import type { Handler, ServerCall, ServerStream, UnaryHandler } from '../../grpc/server.js'
+import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
+import type {
+  Handler,
+  ServerCall,
+  ServerStream,
+  UnaryHandler,
+} from '../../protocol/grpc/server/server.js'
 import { authService } from './auth.js'
 import { clusterService } from './cluster.js'
 import { electionService } from './election.js'

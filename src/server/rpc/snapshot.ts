@@ -2,9 +2,9 @@
 // the SHA-256 of them all. Answers are put together by hand, all in the same memory: the generated
 // code would copy each byte twice, into memory that is garbage at once.
 import { createHash } from 'node:crypto'
-import { fieldSize, numberSize, writeField, writeNumber } from '../../api/fields.js'
-import { type Framed, messageHeadBytes, writeMessageHead } from '../../grpc/frame.js'
-import type { ServerStream } from '../../grpc/server.js'
+import { fieldSize, numberSize, writeField, writeNumber } from '../../protocol/etcd/fields.js'
+import { type Framed, messageHeadBytes, writeMessageHead } from '../../protocol/grpc/frame.js'
+import type { ServerStream } from '../../protocol/grpc/server/server.js'
 import { planDatabase } from '../../storage/bbolt/writer.js'
 import { framedWriter } from './handlers.js'
 import type { ServiceParts } from './parts.js'

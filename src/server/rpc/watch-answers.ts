@@ -5,11 +5,11 @@
 //
 //     | head | 0a header | 10 watch_id | 38 fragment | 5a event | 5a event | ...
 
-import { fieldSize, writeEncoded, writeField } from '../../api/fields.js'
-import { WatchResponse } from '../../api/gen/rpc.js'
-import type { Framed } from '../../grpc/frame.js'
-import { messageHeadBytes, writeMessageHead } from '../../grpc/frame.js'
-import type { WatchBatch, WatchEvent } from '../../mvcc/watch-event.js'
+import { fieldSize, writeEncoded, writeField } from '../../protocol/etcd/fields.js'
+import { WatchResponse } from '../../protocol/etcd/gen/rpc.js'
+import type { Framed } from '../../protocol/grpc/frame.js'
+import { messageHeadBytes, writeMessageHead } from '../../protocol/grpc/frame.js'
+import type { WatchBatch, WatchEvent } from '../../storage/mvcc/watch-event.js'
 import type { Headers } from './header.js'
 
 /** Answers that go out together: what is there by then, as far as it fits into so many bytes. */

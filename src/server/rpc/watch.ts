@@ -1,12 +1,12 @@
 // watch.ts: the Watch service: many watchers on one stream. What a client asks for goes to the
 // hub as it comes; what the hub has to tell goes out as fast as the client takes it. The two
 // directions are independent: a client that has no more to say goes on watching.
-import * as rpc from '../../api/gen/rpc.js'
-import { EtcdError } from '../../api/rpc-errors.js'
-import { checkRead } from '../../apply/permission.js'
-import type { ServerStream } from '../../grpc/server.js'
-import { isStatusCode, Status, statusName } from '../../grpc/status.js'
-import { WatchStream } from '../../mvcc/watch-stream.js'
+import * as rpc from '../../protocol/etcd/gen/rpc.js'
+import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
+import type { ServerStream } from '../../protocol/grpc/server/server.js'
+import { isStatusCode, Status, statusName } from '../../protocol/grpc/status.js'
+import { checkRead } from '../../storage/apply/permission.js'
+import { WatchStream } from '../../storage/mvcc/watch-stream.js'
 import { requestOverheadBytes } from '../config.js'
 import { framedWriter, type MethodTable, service, streaming } from './handlers.js'
 import type { ServiceParts } from './parts.js'

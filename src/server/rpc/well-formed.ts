@@ -1,11 +1,12 @@
 // well-formed.ts: stands before the handlers and lets in only bytes that are a message of the
 // method's request type. The refusals are those of Go's gRPC, which reads a request before anything
 // looks at it; for the streams whose clients may break them off, etcd's words are logged.
-import { messages, methods, numbers } from '../../api/gen/schema.js'
-import { readVarint, varintBytesMax, varintEnd } from '../../api/varint.js'
-import type { Handler, ServerStream } from '../../grpc/server.js'
-import { RpcError, Status } from '../../grpc/status.js'
+
 import type { Log } from '../../platform/log.js'
+import { messages, methods, numbers } from '../../protocol/etcd/gen/schema.js'
+import { readVarint, varintBytesMax, varintEnd } from '../../protocol/etcd/varint.js'
+import type { Handler, ServerStream } from '../../protocol/grpc/server/server.js'
+import { RpcError, Status } from '../../protocol/grpc/status.js'
 import { goName } from '../slow-requests.js'
 import { streaming, streamWith, unary } from './handlers.js'
 

@@ -5,9 +5,9 @@
 import type { X509Certificate } from 'node:crypto'
 import { lookup, reverse } from 'node:dns/promises'
 import { isIP } from 'node:net'
-import { pemText } from '../../grpc/pem.js'
-import type { TlsClient } from '../../grpc/server.js'
 import type { Files } from '../../platform/files.js'
+import type { TlsClient } from '../../protocol/grpc/server/server.js'
+import { pemText } from '../../protocol/grpc/tls/pem.js'
 import { ConfigError } from '../config.js'
 import { readFile } from './port-files.js'
 

@@ -3,9 +3,9 @@
 // at the start is checked then, too: files that do not fit together, since only one of them has
 // been replaced so far, leave what there was, and so does a file that is missing.
 import { createPrivateKey, type X509Certificate } from 'node:crypto'
-import { certificatesOf, pemText } from '../../grpc/pem.js'
 import type { Files } from '../../platform/files.js'
 import type { Log } from '../../platform/log.js'
+import { certificatesOf, pemText } from '../../protocol/grpc/tls/pem.js'
 import { ConfigError } from '../config.js'
 
 /** Names of files; undefined: there is none. */

@@ -5,7 +5,7 @@
 // has to show a certificate that an authority signed.
 
 import { getCiphers } from 'node:tls'
-import type { ServerTls, TlsProtocol } from '../../grpc/server.js'
+import type { ServerTls, TlsProtocol } from '../../protocol/grpc/server/server.js'
 import { ConfigError, type ServerConfig } from '../config.js'
 import type { PeerTls } from '../peer/peer-url.js'
 import type { Platform } from '../platform.js'

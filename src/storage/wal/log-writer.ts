@@ -15,9 +15,9 @@
 // other failure nobody knows what is on disk (a sync that failed once may succeed when it is
 // repeated, and the data be gone), so the log is broken and refuses everything.
 import assert from 'node:assert/strict'
-import type { ConfState, Entry, HardState } from '../../api/gen/raft.js'
 import type { FileHandle } from '../../platform/files.js'
 import { isFull } from '../../platform/system-error.js'
+import type { ConfState, Entry, HardState } from '../../protocol/etcd/gen/raft.js'
 import { NoSpaceError, WalBrokenError } from '../errors.js'
 import { RecordWriter, type SnapshotPosition, type WalMetadata } from './record.js'
 import {

@@ -4,8 +4,8 @@
 // overwrite what was never committed. Otherwise indexes must follow each other without a gap.
 // The checksums do not cover the type of a record. A record read as another type makes a state
 // or a term that goes back, or an entry in place of a committed one: all taken for damage.
-import { Entry, HardState } from '../../api/gen/raft.js'
-import { Metadata, SnapshotRecord } from '../../api/gen/wal.js'
+import { Entry, HardState } from '../../protocol/etcd/gen/raft.js'
+import { Metadata, SnapshotRecord } from '../../protocol/etcd/gen/wal.js'
 import { CorruptionError } from '../errors.js'
 import { type LogRecord, RecordType, type SnapshotPosition, type WalMetadata } from './record.js'
 import { type SegmentEnd, scanSegment } from './scan.js'

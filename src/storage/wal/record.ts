@@ -11,9 +11,9 @@
 // the store passes through. The bytes are those of etcd 3.4 to 3.6, which write each scalar even
 // when it is zero and leave DATA out when it is empty.
 import assert from 'node:assert/strict'
-import type { ConfState, Entry, HardState } from '../../api/gen/raft.js'
-import { Metadata, SnapshotRecord } from '../../api/gen/wal.js'
-import { readVarint, varintEnd, writeVarint, writeVarint64 } from '../../api/varint.js'
+import type { ConfState, Entry, HardState } from '../../protocol/etcd/gen/raft.js'
+import { Metadata, SnapshotRecord } from '../../protocol/etcd/gen/wal.js'
+import { readVarint, varintEnd, writeVarint, writeVarint64 } from '../../protocol/etcd/varint.js'
 import { crc32c } from '../crc32c.js'
 
 export const RecordType = { metadata: 1, entry: 2, state: 3, crc: 4, snapshot: 5 } as const

@@ -1,7 +1,7 @@
 // writer.ts: makes a log, or opens the one that is there, for appending.
 import path from 'node:path'
-import type { Entry, HardState } from '../../api/gen/raft.js'
 import type { FileHandle, Files } from '../../platform/files.js'
+import type { Entry, HardState } from '../../protocol/etcd/gen/raft.js'
 import { CorruptionError, DataDirError, unusable } from '../errors.js'
 import { LogWriter, type Wal } from './log-writer.js'
 import { type LogContent, readLog } from './reader.js'

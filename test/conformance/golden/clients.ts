@@ -3,8 +3,8 @@
 // that it runs for an event and that writes where it writes).
 import { spawn } from 'node:child_process'
 import { PassThrough, Writable } from 'node:stream'
-import { bytes } from '../../../src/command-line/context.js'
-import { main } from '../../../src/main.js'
+import { bytes } from '../../../src/cli/framework/context.js'
+import { main } from '../../../src/cli/main.js'
 import { type Clock, systemClock } from '../../../src/platform/clock.js'
 import { systemFiles } from '../../../src/platform/files.js'
 import { systemRandom } from '../../../src/platform/random.js'

@@ -1,6 +1,6 @@
 // comparing.ts: what two runs of one case are compared by: the exit code, standard output with
 // masked what is volatile, and the lines of standard error that are not the log of a library.
-import { explanationForms } from '../../connection/explanation-forms.js'
+import { explanationForms } from '../../connection/diagnosis/explanation-forms.js'
 import { canonical, withPrefix } from './masking.js'
 import type { Case, Outcome } from './recording.js'
 import { expectedOutcome } from './recording.js'

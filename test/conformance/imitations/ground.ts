@@ -3,8 +3,8 @@
 // releases differ, the table of version differences is asked, by the version that the server tells.
 import { BinaryReader } from '@bufbuild/protobuf/wire'
 import { afterAll, beforeAll, describe } from 'vitest'
-import * as rpc from '../../../src/api/gen/rpc.js'
-import type { Channel, ClientStream } from '../../../src/grpc/channel.js'
+import * as rpc from '../../../src/protocol/etcd/gen/rpc.js'
+import type { Channel, ClientStream } from '../../../src/protocol/grpc/client/channel.js'
 import type { ServerConfig } from '../../../src/server/config.js'
 import { TokenClient } from '../../server/token-client.js'
 import { byVersion, type VersionDifference } from '../../server/version-differences.js'

@@ -1,7 +1,7 @@
 // What client libraries depend on and imitations get wrong: keys, revisions and transactions. The
 // numbers are those of the whole list of thirty; the other items are in the files beside this one.
 import { beforeAll, expect, it } from 'vitest'
-import * as rpc from '../../../src/api/gen/rpc.js'
+import * as rpc from '../../../src/protocol/etcd/gen/rpc.js'
 import { versionDifferences } from '../../server/version-differences.js'
 import {
   bytes,

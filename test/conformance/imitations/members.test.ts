@@ -2,7 +2,7 @@
 // followers and when it has no leader. The numbers are those of the whole list of thirty. The tests
 // build on each other: of three members two are suspended on the way, and resumed at the end.
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import * as rpc from '../../../src/api/gen/rpc.js'
+import * as rpc from '../../../src/protocol/etcd/gen/rpc.js'
 import { outcomeOf } from '../../server/token-client.js'
 import {
   type ClusterMember,

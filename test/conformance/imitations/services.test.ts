@@ -5,9 +5,9 @@ import { once } from 'node:events'
 import http from 'node:http'
 import http2 from 'node:http2'
 import { beforeAll, expect, it, onTestFinished } from 'vitest'
-import { Permission_Type } from '../../../src/api/gen/auth.js'
-import * as rpc from '../../../src/api/gen/rpc.js'
-import { frame } from '../../../src/grpc/frame.js'
+import { Permission_Type } from '../../../src/protocol/etcd/gen/auth.js'
+import * as rpc from '../../../src/protocol/etcd/gen/rpc.js'
+import { frame } from '../../../src/protocol/grpc/frame.js'
 import { versionDifferences } from '../../server/version-differences.js'
 import {
   bytes,

@@ -1,8 +1,8 @@
 // What client libraries depend on and imitations get wrong: watches, leases, and calls that are
 // broken off. The numbers are those of the whole list of thirty.
 import { beforeAll, expect, it } from 'vitest'
-import { LockRequest, LockResponse } from '../../../src/api/gen/lock.js'
-import * as rpc from '../../../src/api/gen/rpc.js'
+import { LockRequest, LockResponse } from '../../../src/protocol/etcd/gen/lock.js'
+import * as rpc from '../../../src/protocol/etcd/gen/rpc.js'
 import { outcomeOf } from '../../server/token-client.js'
 import { eventually } from '../../support/cluster.js'
 import { newManualClock } from '../../support/manual-clock.js'

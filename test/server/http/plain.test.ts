@@ -3,7 +3,7 @@ import { once } from 'node:events'
 import http from 'node:http'
 import net from 'node:net'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { PutRequest, WatchRequest } from '../../../src/api/gen/rpc.js'
+import { PutRequest, WatchRequest } from '../../../src/protocol/etcd/gen/rpc.js'
 import { type Embedded, startEmbedded } from '../../support/embedded.js'
 import { openPlainChannel } from '../../support/open-plain-channel.js'
 

@@ -2,8 +2,8 @@
 // others sit on real ports, and some of them are away.
 import { cp, readdir, rename, rm } from 'node:fs/promises'
 import { describe, expect, test } from 'vitest'
-import { EntryType } from '../../../src/api/gen/raft.js'
 import { silentLog } from '../../../src/platform/log.js'
+import { EntryType } from '../../../src/protocol/etcd/gen/raft.js'
 import { FirstStart, judged } from '../../../src/server/membership/first-start.js'
 import { Membership } from '../../../src/server/membership/membership.js'
 import { publishAttributes } from '../../../src/server/membership/publication.js'

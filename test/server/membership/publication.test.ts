@@ -1,7 +1,7 @@
 // How a member becomes ready: alone at once, in a cluster when the others know who it is.
 import { expect, test } from 'vitest'
-import { EtcdError, type EtcdErrorCode } from '../../../src/api/rpc-errors.js'
 import { silentLog } from '../../../src/platform/log.js'
+import { EtcdError, type EtcdErrorCode } from '../../../src/protocol/etcd/rpc-errors.js'
 import { Membership } from '../../../src/server/membership/membership.js'
 import { Publication } from '../../../src/server/membership/publication.js'
 import type { MemberRecord } from '../../../src/storage/schema.js'

@@ -1,7 +1,7 @@
 // Who may go, and what a cluster remembers of it. The members are those of the simulation: the real
 // server, on a clock, disks and a network that do as they are told.
 import { expect, test } from 'vitest'
-import type { EtcdError } from '../../../src/api/rpc-errors.js'
+import type { EtcdError } from '../../../src/protocol/etcd/rpc-errors.js'
 import type { ServerConfig } from '../../../src/server/config.js'
 import type { Reconfigurer } from '../../../src/server/membership/reconfigure.js'
 import { Cluster } from '../../simulation/cluster.js'

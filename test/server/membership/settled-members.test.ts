@@ -7,7 +7,7 @@ import {
   ConfState,
   type Entry,
   EntryType,
-} from '../../../src/api/gen/raft.js'
+} from '../../../src/protocol/etcd/gen/raft.js'
 import { Membership } from '../../../src/server/membership/membership.js'
 import { settleMembers } from '../../../src/server/membership/settled-members.js'
 import { addMember } from '../../../src/storage/initial-cluster.js'

@@ -4,8 +4,8 @@
 import { readFileSync } from 'node:fs'
 import path from 'node:path'
 import { expect, test } from 'vitest'
-import { methods } from '../../../src/api/gen/schema.js'
-import { statusNames } from '../../../src/grpc/status.js'
+import { methods } from '../../../src/protocol/etcd/gen/schema.js'
+import { statusNames } from '../../../src/protocol/grpc/status.js'
 import { connected } from '../../connection/connecting.js'
 import { startEmbedded } from '../../support/embedded.js'
 

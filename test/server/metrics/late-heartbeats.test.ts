@@ -1,7 +1,7 @@
 // Which heartbeats count as late, on a clock that is moved by hand.
 import { expect, test } from 'vitest'
-import { Message, MessageType } from '../../../src/api/gen/raft.js'
 import { silentLog } from '../../../src/platform/log.js'
+import { Message, MessageType } from '../../../src/protocol/etcd/gen/raft.js'
 import { LateHeartbeats } from '../../../src/server/metrics/figures.js'
 import { newManualClock } from '../../support/manual-clock.js'
 

@@ -3,7 +3,7 @@
 import http from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { describe, expect, test } from 'vitest'
-import { EtcdError } from '../../../src/api/rpc-errors.js'
+import { EtcdError } from '../../../src/protocol/etcd/rpc-errors.js'
 import {
   askVersion,
   getMembers,

@@ -1,7 +1,8 @@
 // ends.ts: transports for tests: each with a member that notes what it hears, on a port of its own.
-import { Message, MessageType } from '../../../src/api/gen/raft.js'
+
 import { type Clock, systemClock } from '../../../src/platform/clock.js'
 import type { Log } from '../../../src/platform/log.js'
+import { Message, MessageType } from '../../../src/protocol/etcd/gen/raft.js'
 import { HttpTransport, type PeerTransportParts } from '../../../src/server/peer/http-transport.js'
 import { identityHeaders } from '../../../src/server/peer/identity.js'
 import { encodeMessage } from '../../../src/server/peer/message-stream.js'

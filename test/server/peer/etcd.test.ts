@@ -1,7 +1,7 @@
 // etcd.test.ts: a transport among real members: a learner with nothing behind the transport but a
 // few lines that follow a leader, added to a real etcd that has already compacted its log.
 import { expect, test } from 'vitest'
-import { type Message, MessageType } from '../../../src/api/gen/raft.js'
+import { type Message, MessageType } from '../../../src/protocol/etcd/gen/raft.js'
 import { getMembers, getVersion } from '../../../src/server/peer/client.js'
 import { describeWithEtcd, freePorts, startRealEtcd } from '../../support/real-etcd.js'
 import { type End, heard, raftMessage, startEnd, until } from './ends.js'

@@ -2,9 +2,9 @@
 // answers to the same: status, headers, body. Where etcd breaks off or panics, ours says why.
 import http from 'node:http'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { MessageType } from '../../../src/api/gen/raft.js'
-import { LeaseKeepAliveRequest } from '../../../src/api/gen/rpc.js'
-import { EtcdError } from '../../../src/api/rpc-errors.js'
+import { MessageType } from '../../../src/protocol/etcd/gen/raft.js'
+import { LeaseKeepAliveRequest } from '../../../src/protocol/etcd/gen/rpc.js'
+import { EtcdError } from '../../../src/protocol/etcd/rpc-errors.js'
 import { getMembers, peerHashKv, renewLease } from '../../../src/server/peer/client.js'
 import { encodeMessage, framed } from '../../../src/server/peer/message-stream.js'
 import type { PeerHandlers } from '../../../src/server/peer/transport.js'

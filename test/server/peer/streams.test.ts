@@ -2,7 +2,7 @@
 // wherever a connection may cut them.
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { type Entry, Message, MessageType } from '../../../src/api/gen/raft.js'
+import { type Entry, Message, MessageType } from '../../../src/protocol/etcd/gen/raft.js'
 import {
   ByteFeed,
   type ByteParser,

@@ -1,6 +1,6 @@
 // What the transport counts of its peers: bytes at both ends, snapshots, and what got lost.
 import { expect, test } from 'vitest'
-import { type Message, MessageType } from '../../../src/api/gen/raft.js'
+import { type Message, MessageType } from '../../../src/protocol/etcd/gen/raft.js'
 import { PeerFigures, PeerTraffic } from '../../../src/server/peer/traffic.js'
 import { connect, raftMessage, startEnd, until } from './ends.js'
 

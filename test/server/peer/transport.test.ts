@@ -1,6 +1,6 @@
 // transport.test.ts: two transports against each other, over real sockets.
 import { describe, expect, test } from 'vitest'
-import { type Message, MessageType } from '../../../src/api/gen/raft.js'
+import { type Message, MessageType } from '../../../src/protocol/etcd/gen/raft.js'
 import type { SnapshotBody } from '../../../src/server/peer/transport.js'
 import { seededRandom, startCuttingProxy } from '../../support/cutting-proxy.js'
 import { connect, type End, heard, postMessage, raftMessage, startEnd, until } from './ends.js'

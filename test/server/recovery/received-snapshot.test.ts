@@ -1,6 +1,6 @@
 // Databases that a leader sends, as they arrive.
 import { expect, test } from 'vitest'
-import { Message, MessageType } from '../../../src/api/gen/raft.js'
+import { Message, MessageType } from '../../../src/protocol/etcd/gen/raft.js'
 import { databaseReceiver } from '../../../src/server/recovery/received-snapshot.js'
 import { FakeFiles, seededRandom } from '../../support/fake-files.js'
 

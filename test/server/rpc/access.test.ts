@@ -1,11 +1,11 @@
 // Who a call is from: tokens, certificates, and neither. Over a socket see ../auth.test.ts.
 import { expect, test } from 'vitest'
-import { Passwords } from '../../../src/auth/password.js'
-import { AuthStore } from '../../../src/auth/store.js'
-import { SimpleTokens } from '../../../src/auth/token.js'
 import { systemRandom } from '../../../src/platform/random.js'
 import { Access } from '../../../src/server/rpc/access.js'
 import { IndexWait } from '../../../src/server/wait.js'
+import { Passwords } from '../../../src/storage/auth/password.js'
+import { AuthStore } from '../../../src/storage/auth/store.js'
+import { SimpleTokens } from '../../../src/storage/auth/token.js'
 import { newManualClock } from '../../support/manual-clock.js'
 
 function newParts({ isCertificateChecked = true } = {}) {

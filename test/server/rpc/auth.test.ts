@@ -1,7 +1,7 @@
 // Names that are no text are refused; text that looks like what bad bytes are shown as is text.
 import { expect, test } from 'vitest'
-import { AuthRoleAddRequest } from '../../../src/api/gen/rpc.js'
-import type { ServerCall } from '../../../src/grpc/server.js'
+import { AuthRoleAddRequest } from '../../../src/protocol/etcd/gen/rpc.js'
+import type { ServerCall } from '../../../src/protocol/grpc/server/server.js'
 import { ofText } from '../../../src/server/rpc/auth.js'
 
 const answer = Buffer.from('answer')

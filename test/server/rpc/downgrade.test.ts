@@ -1,9 +1,9 @@
 // Downgrade: what is checked, what it does to a lone member and to a cluster, and that it lasts.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import type { StatusResponse } from '../../../src/api/gen/rpc.js'
 import type { Connection } from '../../../src/connection/connect.js'
-import { startCluster } from '../../../src/index.js'
 import { systemFiles } from '../../../src/platform/files.js'
+import type { StatusResponse } from '../../../src/protocol/etcd/gen/rpc.js'
+import { startCluster } from '../../../src/sdk/index.js'
 import { openDatabase } from '../../../src/storage/bbolt/reader.js'
 import { clusterKey } from '../../../src/storage/schema.js'
 import { connected, type Disposable, failure } from '../../connection/connecting.js'

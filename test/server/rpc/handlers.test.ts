@@ -1,7 +1,7 @@
 // Streams that are another stream with some things done otherwise.
 import { expect, test } from 'vitest'
-import { frames } from '../../../src/grpc/frame.js'
-import type { ServerStream } from '../../../src/grpc/server.js'
+import { frames } from '../../../src/protocol/grpc/frame.js'
+import type { ServerStream } from '../../../src/protocol/grpc/server/server.js'
 import { framedWriter, streamWith } from '../../../src/server/rpc/handlers.js'
 
 const streamOf = (ways: Pick<ServerStream, 'write' | 'writeFramed'>): ServerStream => ({

@@ -1,8 +1,8 @@
 // The KV service over a socket: what ranges give and in which order of steps, what transactions
 // see and change, and what their headers say.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import type { DeepPartial, RangeRequest, TxnRequest } from '../../../src/api/gen/rpc.js'
 import type { Connection } from '../../../src/connection/connect.js'
+import type { DeepPartial, RangeRequest, TxnRequest } from '../../../src/protocol/etcd/gen/rpc.js'
 import { connected, type Disposable } from '../../connection/connecting.js'
 import { bytes } from '../../support/bytes.js'
 import { type Embedded, startEmbedded } from '../../support/embedded.js'

@@ -1,8 +1,11 @@
 // The Lease service over a socket, with a clock that the test moves: what runs out, when, and
 // what of its time a lease keeps over a restart.
 import { expect, test } from 'vitest'
-import { LeaseKeepAliveRequest, LeaseKeepAliveResponse } from '../../../src/api/gen/rpc.js'
 import type { Connection } from '../../../src/connection/connect.js'
+import {
+  LeaseKeepAliveRequest,
+  LeaseKeepAliveResponse,
+} from '../../../src/protocol/etcd/gen/rpc.js'
 import { connected } from '../../connection/connecting.js'
 import { bytes } from '../../support/bytes.js'
 import { type EmbeddedOptions, startEmbedded } from '../../support/embedded.js'

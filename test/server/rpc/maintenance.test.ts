@@ -1,8 +1,12 @@
 // What a member says of itself and of its cluster, its alarms, and what a full store still allows.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { RangeRequest, RangeStreamResponse, type StatusResponse } from '../../../src/api/gen/rpc.js'
 import type { Connection } from '../../../src/connection/connect.js'
-import type { Channel } from '../../../src/grpc/channel.js'
+import {
+  RangeRequest,
+  RangeStreamResponse,
+  type StatusResponse,
+} from '../../../src/protocol/etcd/gen/rpc.js'
+import type { Channel } from '../../../src/protocol/grpc/client/channel.js'
 import { connected, type Disposable, failure } from '../../connection/connecting.js'
 import { bytes } from '../../support/bytes.js'
 import { type Embedded, startEmbedded } from '../../support/embedded.js'

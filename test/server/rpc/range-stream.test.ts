@@ -1,9 +1,9 @@
 // How much of the store a streamed read looks at: each key once, whatever was written since.
 import { afterEach, expect, test, vi } from 'vitest'
-import { RangeRequest } from '../../../src/api/gen/rpc.js'
-import { KeyIndex } from '../../../src/mvcc/key-index.js'
-import { Store } from '../../../src/mvcc/store.js'
+import { RangeRequest } from '../../../src/protocol/etcd/gen/rpc.js'
 import { rangeChunks } from '../../../src/server/rpc/range-stream.js'
+import { KeyIndex } from '../../../src/storage/mvcc/key-index.js'
+import { Store } from '../../../src/storage/mvcc/store.js'
 import { bytes } from '../../support/bytes.js'
 
 const keyCount = 5000

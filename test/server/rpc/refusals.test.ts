@@ -1,10 +1,10 @@
 // What a request must satisfy, over the wire: each refusal with etcd's own code and text, and
 // nothing changed by it.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import type { DeepPartial, TxnRequest } from '../../../src/api/gen/rpc.js'
-import { EtcdError, type EtcdErrorCode } from '../../../src/api/rpc-errors.js'
 import type { Connection } from '../../../src/connection/connect.js'
-import { RpcError } from '../../../src/grpc/status.js'
+import type { DeepPartial, TxnRequest } from '../../../src/protocol/etcd/gen/rpc.js'
+import { EtcdError, type EtcdErrorCode } from '../../../src/protocol/etcd/rpc-errors.js'
+import { RpcError } from '../../../src/protocol/grpc/status.js'
 import { connected, type Disposable, failure } from '../../connection/connecting.js'
 import { type Embedded, startEmbedded } from '../../support/embedded.js'
 

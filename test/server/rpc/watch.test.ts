@@ -1,15 +1,15 @@
 // The Watch service over a socket, answer by answer: many watchers on one stream, history before
 // what is new, nothing lost when connections break, and the corner cases that clients rely on.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import type { Connection } from '../../../src/connection/connect.js'
 import {
   type DeepPartial,
   PutRequest,
   type WatchCreateRequest,
   WatchRequest,
   WatchResponse,
-} from '../../../src/api/gen/rpc.js'
-import type { Connection } from '../../../src/connection/connect.js'
-import type { Channel, ClientStream } from '../../../src/grpc/channel.js'
+} from '../../../src/protocol/etcd/gen/rpc.js'
+import type { Channel, ClientStream } from '../../../src/protocol/grpc/client/channel.js'
 import { connected, type Disposable } from '../../connection/connecting.js'
 import { bytes } from '../../support/bytes.js'
 import { seededRandom, startCuttingProxy } from '../../support/cutting-proxy.js'

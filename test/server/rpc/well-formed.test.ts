@@ -1,8 +1,8 @@
 // Whether bytes are a message: Go's words for each kind of fault, and, for thousands of damaged
 // messages, that what passes is read by the codecs, alone and within an entry of the log.
 import { expect, test } from 'vitest'
-import { InternalRaftRequest } from '../../../src/api/gen/raft_internal.js'
-import * as rpc from '../../../src/api/gen/rpc.js'
+import { InternalRaftRequest } from '../../../src/protocol/etcd/gen/raft_internal.js'
+import * as rpc from '../../../src/protocol/etcd/gen/rpc.js'
 import { wireProblem } from '../../../src/server/rpc/well-formed.js'
 import { seededRandom } from '../../support/cutting-proxy.js'
 

@@ -5,7 +5,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import type { Entry, HardState } from '../../../src/api/gen/raft.js'
+import type { Entry, HardState } from '../../../src/protocol/etcd/gen/raft.js'
 import { DataDirError, NoSpaceError, WalBrokenError } from '../../../src/storage/errors.js'
 import { createWal, openWal, type Wal } from '../../../src/storage/wal/writer.js'
 import { PowerFailure, seededRandom } from '../../support/fake-files.js'

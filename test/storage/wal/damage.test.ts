@@ -3,7 +3,7 @@
 // for the file, or that fails its checks and covers a sector of zeros, is torn; any other is
 // corrupt; a length word of zero ends the log.
 import { beforeAll, describe, expect, test } from 'vitest'
-import { Entry } from '../../../src/api/gen/raft.js'
+import { Entry } from '../../../src/protocol/etcd/gen/raft.js'
 import { CorruptionError } from '../../../src/storage/errors.js'
 import { readLog, walSnapshots } from '../../../src/storage/wal/reader.js'
 import { openWal } from '../../../src/storage/wal/writer.js'

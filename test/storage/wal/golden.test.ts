@@ -2,7 +2,7 @@
 // 3.6 write it.
 import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
-import { ConfChange, ConfState } from '../../../src/api/gen/raft.js'
+import { ConfChange, ConfState } from '../../../src/protocol/etcd/gen/raft.js'
 import { walSnapshots } from '../../../src/storage/wal/reader.js'
 import { createWal, openWal } from '../../../src/storage/wal/writer.js'
 import { dir, emptyDisk, firstFile, metadata } from './small-log.js'

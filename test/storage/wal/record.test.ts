@@ -2,8 +2,8 @@
 // against what cannot be a record.
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { Entry, HardState } from '../../../src/api/gen/raft.js'
-import { Record } from '../../../src/api/gen/wal.js'
+import { Entry, HardState } from '../../../src/protocol/etcd/gen/raft.js'
+import { Record } from '../../../src/protocol/etcd/gen/wal.js'
 import { crc32c } from '../../../src/storage/crc32c.js'
 import { decodeRecord, frameHead, RecordWriter } from '../../../src/storage/wal/record.js'
 

@@ -1,6 +1,7 @@
 // small-log.ts: little logs on fake files, for the tests beside it.
-import type { Entry, HardState } from '../../../src/api/gen/raft.js'
+
 import { silentLog } from '../../../src/platform/log.js'
+import type { Entry, HardState } from '../../../src/protocol/etcd/gen/raft.js'
 import { frameHead } from '../../../src/storage/wal/record.js'
 import type { WalOptions } from '../../../src/storage/wal/segment.js'
 import { createWal } from '../../../src/storage/wal/writer.js'

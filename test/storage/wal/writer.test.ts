@@ -2,7 +2,7 @@
 // is left of the log after the disk refused something.
 
 import { expect, test } from 'vitest'
-import type { Entry } from '../../../src/api/gen/raft.js'
+import type { Entry } from '../../../src/protocol/etcd/gen/raft.js'
 import { NoSpaceError, WalBrokenError } from '../../../src/storage/errors.js'
 import { walSnapshots } from '../../../src/storage/wal/reader.js'
 import { createWal, openWal, prepareWal } from '../../../src/storage/wal/writer.js'

@@ -1,0 +1,42 @@
+// alarm list, alarm disarm: what the members raised an alarm about, and the end of it.
+import type { AlarmMember, AlarmRequest } from '../../protocol/etcd/gen/rpc.js'
+import { defineGroup, subcommand, UsageError } from '../framework/context.js'
+
+const get: AlarmRequest['action'] = 0
+const deactivate: AlarmRequest['action'] = 2
+
+function noArguments(word: string) {
+  return (_flags: unknown, args: readonly string[]): undefined => {
+    if (args.length > 0) throw new UsageError(`alarm ${word} command accepts no arguments`)
+  }
+}
+
+export const alarmCommand = defineGroup({
+  list: subcommand('Prints the alarms that are raised', {
+    options: noArguments('list'),
+    async run(ctx) {
+      const budget = ctx.commandBudget()
+      const { maintenance } = await ctx.connect()
+      await ctx.print({
+        kind: 'alarm',
+        response: await maintenance.alarm({ action: get }, budget()),
+      })
+    },
+  }),
+  disarm: subcommand('Disarms all alarms', {
+    options: noArguments('disarm'),
+    /** Disarms each alarm that is raised now; prints those that were. */
+    async run(ctx) {
+      const budget = ctx.commandBudget()
+      const { maintenance } = await ctx.connect()
+      const { alarms } = await maintenance.alarm({ action: get }, budget())
+      const disarmed: AlarmMember[] = []
+      for (const { memberID, alarm } of alarms) {
+        const answer = await maintenance.alarm({ action: deactivate, memberID, alarm }, budget())
+        disarmed.push(...answer.alarms)
+      }
+      const response = { header: undefined, alarms: disarmed }
+      await ctx.print({ kind: 'alarm', response, isDisarmed: true })
+    },
+  }),
+})

@@ -1,0 +1,77 @@
+// auth enable|disable|status|can-i|who-can: whether the cluster asks who its clients are.
+
+import type { CallOptions } from '../../connection/calls.js'
+import type { Connection } from '../../connection/connect.js'
+import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
+import { defineGroup, subcommand, UsageError } from '../framework/context.js'
+import { refuseMix } from '../framework/one-cluster.js'
+import { canICommand } from './auth/can-i.js'
+import { whoCanCommand } from './auth/who-can.js'
+
+function noArguments(word: string) {
+  return (_flags: unknown, args: readonly string[]): undefined => {
+    if (args.length === 0) return
+    throw new UsageError(`auth ${word} command does not accept any arguments`)
+  }
+}
+
+/** The role may be there although the user does not have it; etcdctl gives up then. */
+async function giveRootRole(auth: Connection['auth'], budget: () => CallOptions): Promise<void> {
+  await succeeds('roleAlreadyExist', () => auth.roleAdd({ name: 'root' }, budget()))
+  await auth.userGrantRole({ user: 'root', role: 'root' }, budget())
+}
+
+/** False when the call failed for that reason; any other failure is thrown. */
+async function succeeds(code: EtcdError['code'], call: () => Promise<unknown>): Promise<boolean> {
+  try {
+    await call()
+    return true
+  } catch (error) {
+    if (error instanceof EtcdError && error.code === code) return false
+    throw error
+  }
+}
+
+export const authCommand = defineGroup({
+  'can-i': {
+    summary: 'Prints whether the current user may read or write a key',
+    command: canICommand,
+  },
+  disable: subcommand('Allows requests without a user', {
+    options: noArguments('disable'),
+    async run(ctx) {
+      await refuseMix(ctx)
+      const budget = ctx.commandBudget()
+      const { auth } = await ctx.connect()
+      await auth.authDisable(budget())
+      await ctx.write('Authentication Disabled\n')
+    },
+  }),
+  enable: subcommand('Requires a user for every request, with the permissions of its roles', {
+    options: noArguments('enable'),
+    /** A root user without the root role gets it: nobody could disable authentication again. */
+    async run(ctx) {
+      await refuseMix(ctx)
+      const budget = ctx.commandBudget()
+      const { auth } = await ctx.connect()
+      const isEnabled = await succeeds('rootRoleNotExist', () => auth.authEnable(budget()))
+      if (!isEnabled) {
+        await giveRootRole(auth, budget)
+        await auth.authEnable(budget())
+      }
+      await ctx.write('Authentication Enabled\n')
+    },
+  }),
+  status: subcommand('Prints whether authentication is enabled', {
+    options: noArguments('status'),
+    async run(ctx) {
+      const budget = ctx.commandBudget()
+      const { auth } = await ctx.connect()
+      await ctx.print({ kind: 'authStatus', response: await auth.authStatus(budget()) })
+    },
+  }),
+  'who-can': {
+    summary: 'Prints which users and roles may read or write a key',
+    command: whoCanCommand,
+  },
+})

@@ -1,0 +1,77 @@
+// can-i.ts: auth can-i read|write KEY: whether the current user may, told by exit code.
+//
+// Most users may not read roles, so nobody is asked what the roles say. The answer is the server's
+// own: a transaction without a condition does its first half, and the operation stands in the
+// second. It is never carried out, yet etcd checks the permissions of both halves beforehand.
+
+import type { KeyRange } from '../../../connection/key-range.js'
+import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
+import {
+  type CommandContext,
+  CommandError,
+  defineCommand,
+  UsageError,
+} from '../../framework/context.js'
+import type { Declaration } from '../../framework/parse.js'
+import { checkRangeFlags, keyRange, type RangeWords, withRange } from '../../framework/ranges.js'
+import type { Column } from '../../output/column.js'
+
+export interface PermissionQuestion {
+  operation: 'read' | 'write'
+  range: KeyRange
+}
+
+export const questionWords = <Flags>(command: Declaration<Flags>) =>
+  withRange(command.argument('<read|write>'))
+
+/** The options of `auth can-i`, and of others that ask who may do what. */
+export const permissionQuestion =
+  (command: string) =>
+  (flags: RangeWords, args: readonly string[]): PermissionQuestion => {
+    checkRangeFlags(flags)
+    const [operation, key, end, ...rest] = args
+    if (operation !== 'read' && operation !== 'write') {
+      throw new UsageError(`auth ${command} needs read or write as its first word`)
+    }
+    if (key === undefined || rest.length > 0) {
+      throw new UsageError(`auth ${command} needs one key and at most one range_end`)
+    }
+    return { operation, range: keyRange(flags, key, end) }
+  }
+
+const columns: readonly Column<PermissionQuestion & { isAllowed: boolean }>[] = [
+  { name: 'operation', value: ({ operation }) => operation },
+  { name: 'key', isLeft: true, value: ({ range }) => range.key },
+  {
+    name: 'rangeEnd',
+    isLeft: true,
+    isOptional: true,
+    value: ({ range }) => (range.range_end.length === 0 ? undefined : range.range_end),
+  },
+  { name: 'allowed', value: ({ isAllowed }) => isAllowed },
+]
+
+async function mayDo(ctx: CommandContext, { operation, range }: PermissionQuestion) {
+  const budget = ctx.commandBudget()
+  const { kv } = await ctx.connect()
+  const request = operation === 'read' ? { request_range: range } : { request_delete_range: range }
+  try {
+    await kv.txn({ compare: [], success: [], failure: [request] }, budget())
+    return true
+  } catch (error) {
+    if (error instanceof EtcdError && error.code === 'permissionDenied') return false
+    throw error
+  }
+}
+
+export const canICommand = defineCommand({
+  words: questionWords,
+  options: permissionQuestion('can-i'),
+  async run(ctx, options) {
+    const isAllowed = await mayDo(ctx, options)
+    await ctx.printRows(columns, [[{ ...options, isAllowed }]], (out) =>
+      out.text(isAllowed ? 'yes\n' : 'no\n'),
+    )
+    if (!isAllowed) throw new CommandError('', { exitCode: 7 })
+  },
+})

@@ -1,0 +1,75 @@
+// check perf, check datascale: puts a cluster under load and judges how it does.
+import { defineGroup, subcommand, UsageError } from '../framework/context.js'
+import type { Declaration, FlagsOf } from '../framework/parse.js'
+import { type DatascaleOptions, runDatascale } from './check/datascale.js'
+import type { CheckGround } from './check/ground.js'
+import { type PerfOptions, runPerf } from './check/perf.js'
+
+export type CheckFlags = FlagsOf<ReturnType<typeof words>>
+
+type LoadName = 'small' | 'medium' | 'large' | 'huge'
+
+const loadNames: ReadonlyMap<string, LoadName> = new Map([
+  ['s', 'small'],
+  ['small', 'small'],
+  ['m', 'medium'],
+  ['medium', 'medium'],
+  ['l', 'large'],
+  ['large', 'large'],
+  ['xl', 'huge'],
+  ['xLarge', 'huge'],
+])
+
+type Loads<Options> = Readonly<Record<LoadName, Omit<Options, keyof CheckGround>>>
+
+const perfLoads: Loads<PerfOptions> = {
+  small: { perSecond: 150, clients: 50, durationMs: 60_000 },
+  medium: { perSecond: 1000, clients: 200, durationMs: 60_000 },
+  large: { perSecond: 8000, clients: 500, durationMs: 60_000 },
+  huge: { perSecond: 15_000, clients: 1000, durationMs: 60_000 },
+}
+
+const datascaleLoads: Loads<DatascaleOptions> = {
+  small: { keyCount: 10_000, clients: 50 },
+  medium: { keyCount: 100_000, clients: 200 },
+  large: { keyCount: 1_000_000, clients: 500 },
+  huge: { keyCount: 3_000_000, clients: 1000 },
+}
+
+const words = (prefix: string) => (command: Declaration) =>
+  command
+    .option('--load <string>', 's(mall), m(edium), l(arge) or xl (xLarge)', 's')
+    .option('--prefix <string>', 'prefix of the keys that the check writes', prefix)
+    .option('--auto-compact', 'compact the history of these keys afterwards', false)
+    .option('--auto-defrag', 'defragment the endpoints afterwards', false)
+
+/** Which of the loads is meant; further words are let pass, as etcdctl does. */
+function loadOf<L>(loads: Readonly<Record<LoadName, L>>, text: string): L {
+  const name = loadNames.get(text)
+  if (name === undefined) throw new UsageError(`unknown load option ${text}`, 4)
+  return loads[name]
+}
+
+export function perfOptions({ load, ...ground }: CheckFlags): PerfOptions {
+  return { ...loadOf(perfLoads, load), ...ground }
+}
+
+export function datascaleOptions({ load, ...ground }: CheckFlags): DatascaleOptions {
+  return { ...loadOf(datascaleLoads, load), ...ground }
+}
+
+export const checkCommand = defineGroup({
+  datascale: subcommand('Checks how much memory the server needs for a number of keys', {
+    words: words('/etcdctl-check-datascale/'),
+    options: datascaleOptions,
+    run: runDatascale,
+  }),
+  perf: subcommand(
+    'Checks how many writes per second the cluster can do, and how fast it answers',
+    {
+      words: words('/etcdctl-check-perf/'),
+      options: perfOptions,
+      run: runPerf,
+    },
+  ),
+})

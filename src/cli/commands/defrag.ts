@@ -1,0 +1,57 @@
+// defrag: makes the database file of each endpoint as small as its contents. The member answers
+// nobody else meanwhile, so endpoints take their turns. With --data-dir it is the file of a member
+// that does not run.
+import { durationText } from '../../protocol/etcd/duration.js'
+import { CommandError, defineCommand, UsageError } from '../framework/context.js'
+import {
+  elapsedNs,
+  endpointList,
+  isFatal,
+  messageOf,
+  withEndpoint,
+} from '../framework/endpoints.js'
+import { runOfflineDefrag, withDataDir } from './defrag/offline.js'
+export const defragCommand = defineCommand({
+  words: (command) =>
+    withDataDir(
+      command
+        .option('--cluster', 'all endpoints of all members', false)
+        .option(
+          '--rolling',
+          'with --cluster: one member at a time, each healthy before the next, the leader last',
+          false,
+        ),
+    ),
+  options(options) {
+    const { rolling, cluster, dataDir } = options
+    if (rolling && (!cluster || dataDir !== '')) {
+      throw new UsageError('--rolling needs --cluster')
+    }
+    return options
+  },
+  async run(ctx, options) {
+    if (options.dataDir !== '') return runOfflineDefrag(ctx, options)
+    if (options.rolling) return (await import('./defrag/rolling.js')).runRollingDefrag(ctx)
+    let failureCount = 0
+    for (const endpoint of await endpointList(ctx, options)) {
+      const start = ctx.clock.now()
+      const failure = await withEndpoint(ctx, endpoint, ({ maintenance }) =>
+        maintenance.defragment(ctx.commandBudget()()),
+      ).then(
+        () => undefined,
+        (error) => {
+          if (isFatal(error)) throw error
+          return messageOf(error)
+        },
+      )
+      const took = `took ${durationText(elapsedNs(ctx, start))}`
+      if (failure === undefined) {
+        await ctx.write(`Finished defragmenting etcd member[${endpoint}]. ${took}\n`)
+      } else {
+        failureCount++
+        ctx.warn(`Failed to defragment etcd member[${endpoint}]. ${took}. (${failure})\n`)
+      }
+    }
+    if (failureCount > 0) throw new CommandError('', { exitCode: 1 })
+  },
+})

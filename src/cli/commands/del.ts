@@ -1,0 +1,87 @@
+// del <key> [range_end]: deletes one key, or a range of keys. Two positionals are easily two keys
+// in the mind of the writer, so a range that is not confirmed by --range waits for two seconds.
+
+import type { KeyRange } from '../../connection/key-range.js'
+import {
+  type CommandContext,
+  CommandError,
+  defineCommand,
+  goQuote,
+  UsageError,
+} from '../framework/context.js'
+import type { Declaration, FlagsOf } from '../framework/parse.js'
+import { checkRangeFlags, keyRange, withRange } from '../framework/ranges.js'
+
+export type DelFlags = FlagsOf<typeof words>
+
+export interface DelOptions {
+  range: KeyRange
+  prevKv: boolean
+  /** Print the keys, and leave them. */
+  isDryRun: boolean
+  /** A person was asked already. */
+  isSure: boolean
+  /** What to say before waiting; undefined: go ahead. */
+  warning: string | undefined
+}
+
+const words = (command: Declaration) =>
+  withRange(command)
+    .option('--prev-kv', 'print the pairs that were deleted', false)
+    .option('--range', 'two arguments are a range: delete it without a delay', false)
+    .option('--dry-run', 'only print the keys that would be deleted', false)
+    .option('--yes', 'on a terminal, do not ask before many keys are deleted', false)
+
+export const delCommand = defineCommand({
+  words,
+  options: delOptions,
+  async run(ctx, options) {
+    const { range, prevKv, isDryRun, isSure } = options
+    if (isDryRun) return (await import('./del/many-keys.js')).printKeys(ctx, range)
+    if (ctx.isWatched && ctx.program === 'tsctl' && !isSure) {
+      const { isMeant } = await import('./del/many-keys.js')
+      if (!(await isMeant(ctx, range))) throw new CommandError('nothing deleted', { exitCode: 7 })
+    }
+    await timeToThink(ctx, options)
+    const budget = ctx.commandBudget()
+    const { kv } = await ctx.connect()
+    const response = await kv.deleteRange({ ...range, prev_kv: prevKv }, budget())
+    await ctx.print({ kind: 'del', response })
+    // Once they are gone from the screen, too, nobody remembers how it was done.
+    if (ctx.isWatched && ctx.program === 'tsctl' && Number(response.deleted) > 1) {
+      await (await import('./del/many-keys.js')).tellUndo(ctx, range, response)
+    }
+  },
+})
+
+/** Time to think about a range that is to be deleted. */
+const delayMs = 2000
+
+export function delOptions(flags: DelFlags, args: readonly string[]): DelOptions {
+  checkRangeFlags(flags)
+  const [key, end, ...rest] = args
+  if (key === undefined || rest.length > 0) {
+    const problem = 'del command needs one argument as key and an optional argument as range_end'
+    throw new UsageError(problem)
+  }
+  const range = keyRange(flags, key, end)
+  const isDoubtful = end !== undefined && !flags.range
+  const { prevKv, dryRun: isDryRun = false, yes: isSure = false } = flags
+  const warning = isDoubtful ? doubt(key, end) : undefined
+  return { range, prevKv, isDryRun, isSure, warning }
+}
+
+const doubt = (key: string, end: string): string =>
+  `Warning: Keys between ${goQuote(key)} and ${goQuote(end)} will be deleted. ` +
+  'Please interrupt the command within next 2 seconds to cancel. ' +
+  'You can provide `--range` flag to avoid the delay.\n'
+
+/** Says what is doubtful about the options, and waits. */
+export async function timeToThink(
+  ctx: Pick<CommandContext, 'warn' | 'clock'>,
+  { warning }: DelOptions,
+): Promise<void> {
+  if (warning === undefined) return
+  ctx.warn(warning)
+  await new Promise<void>((resolve) => ctx.clock.after(delayMs, resolve))
+}

@@ -1,0 +1,178 @@
+// endpoint health|status|hashkv: questions to each endpoint by itself, answered in one table.
+
+import type { Connection } from '../../connection/connect.js'
+import { ConnectionError } from '../../connection/errors.js'
+import type { AlarmMember, HashKVResponse, StatusResponse } from '../../protocol/etcd/gen/rpc.js'
+import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
+import {
+  type CommandContext,
+  CommandError,
+  type CommandLine,
+  defineGroup,
+  subcommand,
+  UsageError,
+} from '../framework/context.js'
+import {
+  elapsedNs,
+  endpointList,
+  isFatal,
+  messageOf,
+  withEndpoint,
+} from '../framework/endpoints.js'
+import { fromVariable } from '../framework/settings.js'
+import { boolean, int64 } from '../framework/values.js'
+import type { EndpointAnswer, EndpointHealth } from '../output/result.js'
+
+export interface EndpointOptions {
+  cluster: boolean
+}
+
+/** --cluster is the one flag that has a variable without being global. */
+function endpointOptions({ given, values, env }: CommandLine): EndpointOptions {
+  const typed = given.has('cluster') ? values.cluster : undefined
+  return { cluster: (typed ?? fromVariable({ name: 'cluster', read: boolean }, env)) === true }
+}
+
+async function health(
+  ctx: CommandContext,
+  endpoint: string,
+  onFailure: (why: unknown) => void,
+): Promise<EndpointHealth> {
+  let connection: Connection
+  try {
+    connection = await ctx.connect({ endpoints: [endpoint] })
+  } catch (error) {
+    // Only what this endpoint may have said; words that make no sense are not about its health.
+    if (!(error instanceof ConnectionError) || error.exitCode === 128) throw error
+    onFailure(error)
+    return { endpoint, health: false, tookNs: undefined, error: error.message }
+  }
+  const budget = ctx.commandBudget()
+  const start = ctx.clock.now()
+  const failure = await healthFailure(connection, budget)
+  const tookNs = elapsedNs(ctx, start)
+  if (failure !== undefined) onFailure(failure)
+  const error = failure === undefined ? await alarmRefusal(connection, budget) : messageOf(failure)
+  return { endpoint, health: error === '', tookNs, error }
+}
+
+type Budget = () => { deadlineMs: number }
+
+/** Why no read can be agreed upon; undefined when one was. */
+async function healthFailure({ kv }: Connection, budget: Budget): Promise<unknown> {
+  try {
+    await kv.range({ key: Buffer.from('health') }, budget())
+    return undefined
+  } catch (error) {
+    // To refuse the read, the members must have agreed on who may read.
+    const isAllowed = error instanceof EtcdError && error.code === 'permissionDenied'
+    return isAllowed ? undefined : error
+  }
+}
+
+const alarmNames = new Map<AlarmMember['alarm'], string>([
+  [1, 'NOSPACE'],
+  [2, 'CORRUPT'],
+])
+
+async function alarmRefusal({ maintenance }: Connection, budget: Budget): Promise<string> {
+  try {
+    const { alarms } = await maintenance.alarm({ action: 0 }, budget())
+    if (alarms.length === 0) return ''
+    const names = alarms.map(({ alarm }) => `${alarmNames.get(alarm) ?? 'UNKNOWN'} `)
+    return `Active Alarm(s): ${names.join('')}`
+  } catch {
+    return 'Unable to fetch the alarm list'
+  }
+}
+
+interface Question<T> {
+  what: string
+  ask(connection: Connection, budget: Budget): Promise<T>
+}
+
+/** One endpoint after the other. One that fails is told about at once, and does not end it. */
+async function askEach<T>(
+  ctx: CommandContext,
+  options: EndpointOptions,
+  { what, ask }: Question<T>,
+): Promise<{ rows: EndpointAnswer<T>[]; failures: unknown[] }> {
+  const rows: EndpointAnswer<T>[] = []
+  const failures: unknown[] = []
+  for (const endpoint of await endpointList(ctx, options)) {
+    try {
+      const response = await withEndpoint(ctx, endpoint, (connection) =>
+        ask(connection, ctx.commandBudget()),
+      )
+      rows.push({ endpoint, response })
+    } catch (error) {
+      if (isFatal(error)) throw error
+      ctx.warn(`Failed to get the ${what} of endpoint ${endpoint} (${messageOf(error)})\n`)
+      failures.push(error)
+    }
+  }
+  return { rows, failures }
+}
+
+export const endpointCommand = defineGroup(
+  {
+    health: subcommand('Checks whether each endpoint can commit a request', {
+      words: (command) =>
+        command.option(
+          '--local',
+          'only check whether the member answers; needs no user and no leader',
+          false,
+        ),
+      options({ local: isLocal }, _args, line) {
+        if (isLocal && line.given.has('cluster')) {
+          throw new UsageError(
+            '--local asks only the given endpoints, so it cannot be used with --cluster',
+          )
+        }
+        return { ...endpointOptions(line), isLocal }
+      },
+      async run(ctx, options) {
+        if (options.isLocal) return (await import('./endpoint/local-health.js')).runLocalHealth(ctx)
+        const endpoints = await endpointList(ctx, options)
+        const rows: EndpointHealth[] = [] // in the order in which the answers come
+        const failures: unknown[] = []
+        await Promise.all(
+          endpoints.map(async (one) =>
+            rows.push(await health(ctx, one, (why) => failures.push(why))),
+          ),
+        )
+        await ctx.print({ kind: 'endpointHealth', rows })
+        if (rows.every((row) => row.health)) return
+        const cause = new AggregateError(failures)
+        throw new CommandError('unhealthy cluster', { exitCode: 1, cause })
+      },
+    }),
+    status: subcommand('Prints version, size, leader and log position of each endpoint', {
+      options: (_flags, _args, line) => endpointOptions(line),
+      async run(ctx, options) {
+        const { rows, failures } = await askEach<StatusResponse>(ctx, options, {
+          what: 'status',
+          ask: ({ maintenance }, budget) => maintenance.status(budget()),
+        })
+        await ctx.print({ kind: 'endpointStatus', rows })
+        if (failures.length === 0) return
+        throw new CommandError('', { exitCode: 1, cause: new AggregateError(failures) })
+      },
+    }),
+    hashkv: subcommand('Prints the hash over the keys and their history on each endpoint', {
+      words: (command) =>
+        command.option('--rev <int>', 'history up to this revision; 0: all', int64, 0n),
+      options: ({ rev: revision }, _args, line) => ({ ...endpointOptions(line), revision }),
+      async run(ctx, options) {
+        const request = { revision: String(options.revision) }
+        const { rows, failures } = await askEach<HashKVResponse>(ctx, options, {
+          what: 'hash',
+          ask: ({ maintenance }, budget) => maintenance.hashKV(request, budget()),
+        })
+        await ctx.print({ kind: 'endpointHashKv', rows })
+        if (failures.length > 0) throw failures.at(-1)
+      },
+    }),
+  },
+  (command) => command.option('--cluster', 'all endpoints of all members', false),
+)

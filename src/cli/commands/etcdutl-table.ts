@@ -1,0 +1,49 @@
+// etcdutl-table.ts: the commands under the name etcdutl: those that need no server.
+import { type Entry, groups } from '../framework/find.js'
+
+const [, , maintenance, , , utility] = groups
+
+export const etcdutlTable: readonly Entry[] = [
+  {
+    name: 'defrag',
+    summary: 'Shrinks the database of a stopped member to the size of its contents',
+    group: maintenance,
+    load: async () => (await import('./defrag/offline.js')).offlineDefragCommand,
+  },
+  {
+    name: 'snapshot',
+    summary: 'Commands about snapshots of the database',
+    group: maintenance,
+    load: async () => (await import('./snapshot.js')).snapshotFileCommand,
+  },
+  {
+    name: 'hashkv',
+    summary: 'Prints the hash over the keys of a database file and their history',
+    group: maintenance,
+    load: async () => (await import('./snapshot.js')).hashKvCommand,
+  },
+  {
+    name: 'version',
+    summary: 'Prints the version of etcdutl',
+    group: utility,
+    load: async () => (await import('./version.js')).versionCommand,
+  },
+  {
+    name: 'completion',
+    summary: 'Prints a completion script for a shell',
+    group: utility,
+    load: async () => (await import('./completion.js')).completionCommand(etcdutlTable),
+  },
+  {
+    name: 'migrate',
+    summary: 'Prepares the data directory of a stopped member for another version of etcd',
+    group: maintenance,
+    load: async () => (await import('./migrate.js')).migrateCommand,
+  },
+  {
+    name: 'help',
+    summary: 'Prints help about a command',
+    group: utility,
+    load: async () => (await import('../framework/help.js')).helpCommand(etcdutlTable),
+  },
+]

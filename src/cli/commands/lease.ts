@@ -1,0 +1,161 @@
+// lease: grants, keeps, shows and revokes leases. IDs are hexadecimal here and decimal in messages.
+
+import type { Connection } from '../../connection/connect.js'
+import {
+  type CommandContext,
+  CommandError,
+  defineCommand,
+  defineGroup,
+  parseLeaseId,
+  UsageError,
+} from '../framework/context.js'
+import { decimal, ValueError } from '../framework/values.js'
+
+interface LeaseOptions {
+  /** Decimal. */
+  leaseId: string
+}
+
+/** The only positional of most lease commands. */
+function leaseOptions(args: readonly string[], complaint: string): LeaseOptions {
+  const [id, ...rest] = args
+  if (id === undefined || rest.length > 0) throw new UsageError(complaint)
+  return { leaseId: parseLeaseId(id).toString() }
+}
+
+export function grantOptions(args: readonly string[]): { ttlSeconds: string } {
+  const [ttl, ...rest] = args
+  if (ttl === undefined || rest.length > 0) {
+    throw new UsageError('lease grant command needs TTL argument')
+  }
+  try {
+    return { ttlSeconds: decimal(ttl).toString() }
+  } catch (error) {
+    if (!(error instanceof ValueError)) throw error
+    throw new UsageError(`bad TTL (${error.message})`)
+  }
+}
+
+const grant = defineCommand({
+  words: (command) => command.argument('<ttl>'),
+  options: (_flags, args) => grantOptions(args),
+  async run(ctx, { ttlSeconds }) {
+    const budget = ctx.commandBudget()
+    const { lease } = await ctx.connect()
+    const response = await called('failed to grant lease', () =>
+      lease.leaseGrant({ TTL: ttlSeconds }, budget()),
+    )
+    await ctx.print({ kind: 'leaseGrant', response })
+  },
+})
+
+const revoke = defineCommand({
+  words: (command) => command.argument('<leaseID>'),
+  options: (_flags, args) => leaseOptions(args, 'lease revoke command needs 1 argument'),
+  async run(ctx, { leaseId }) {
+    const budget = ctx.commandBudget()
+    const { lease } = await ctx.connect()
+    const response = await called('failed to revoke lease', () =>
+      lease.leaseRevoke({ ID: leaseId }, budget()),
+    )
+    await ctx.print({ kind: 'leaseRevoke', response, leaseId })
+  },
+})
+
+/** etcdctl puts its own words before the server's for these two. */
+async function called<T>(what: string, call: () => Promise<T>): Promise<T> {
+  try {
+    return await call()
+  } catch (error) {
+    throw new CommandError(`${what} (${(error as Error).message})`, { exitCode: 1, cause: error })
+  }
+}
+
+const timeToLive = defineCommand({
+  words: (command) =>
+    command.argument('<leaseID>').option('--keys', 'print the keys attached to the lease', false),
+  options: ({ keys }: { keys: boolean }, args) => ({
+    ...leaseOptions(args, 'lease timetolive command needs lease ID as argument'),
+    keys,
+  }),
+  async run(ctx, { leaseId, keys }) {
+    const response = await asked(ctx, ({ lease }, options) =>
+      lease.leaseTimeToLive({ ID: leaseId, keys }, options),
+    )
+    await ctx.print({ kind: 'leaseTimeToLive', response, withKeys: keys })
+  },
+})
+
+const list = defineCommand({
+  options: () => undefined,
+  async run(ctx) {
+    const response = await asked(ctx, ({ lease }, options) => lease.leaseLeases(options))
+    await ctx.print({ kind: 'leaseList', response })
+  },
+})
+
+/** A question whose failure counts as one of the connection. */
+async function asked<T>(
+  ctx: CommandContext,
+  ask: (connection: Connection, options: { deadlineMs: number }) => Promise<T>,
+): Promise<T> {
+  const connection = await ctx.connect()
+  try {
+    return await ask(connection, ctx.commandBudget()())
+  } catch (error) {
+    throw new CommandError((error as Error).message, { exitCode: 2, cause: error })
+  }
+}
+
+interface KeepAliveOptions extends LeaseOptions {
+  once: boolean
+}
+
+const keepAlive = defineCommand({
+  words: (command) =>
+    command.argument('<leaseID>').option('--once', 'renew the lease once and exit', false),
+  options: ({ once }: { once: boolean }, args): KeepAliveOptions => ({
+    ...leaseOptions(args, 'lease keep-alive command needs lease ID as argument'),
+    once,
+  }),
+  run: runKeepAlive,
+})
+
+/** As many as Go's client holds back. */
+const unreadLinesMax = 16
+
+/** A lease that is gone ends the command well, unless one renewal was all that was asked for. */
+async function runKeepAlive(ctx: CommandContext, { leaseId, once }: KeepAliveOptions) {
+  if (once) {
+    const response = await asked(ctx, async (connection, { deadlineMs }) => {
+      const options = { once, deadlineMs, signal: ctx.signal }
+      for await (const answer of connection.keepAlive(leaseId, options)) {
+        return answer
+      }
+      return undefined
+    })
+    if (response !== undefined) await ctx.print({ kind: 'leaseKeepAlive', response })
+    return
+  }
+  const connection = await ctx.connect()
+  let unreadCount = 0
+  for await (const response of connection.keepAlive(leaseId, { signal: ctx.signal })) {
+    // The lease must not wait for a reader: lines are left out until there is room again. When
+    // nothing can be written any more, ctx.signal ends the loop, and main says why.
+    if (unreadCount >= unreadLinesMax) continue
+    unreadCount++
+    const taken = () => {
+      unreadCount--
+    }
+    ctx.print({ kind: 'leaseKeepAlive', response }).then(taken, () => undefined)
+  }
+  if (!ctx.signal.aborted) await ctx.print({ kind: 'leaseKeepAliveEnd', leaseId })
+}
+
+export const leaseCommand = defineGroup({
+  grant: { summary: 'Creates a lease', command: grant },
+  'keep-alive': { summary: 'Keeps renewing a lease', command: keepAlive },
+  list: { summary: 'Prints the IDs of all leases', command: list },
+  revoke: { summary: 'Revokes a lease and deletes its keys', command: revoke },
+  timetolive: { summary: 'Prints how long a lease has to live', command: timeToLive },
+})

@@ -1,0 +1,208 @@
+// make-mirror <destination>: copies keys to another cluster and keeps the copy up to date, until
+// it fails or is ended. The source is what the global flags say; the destination is a context, or
+// has flags of its own for what may differ, and takes time limits and sizes from the global ones.
+
+import type { Connection, ConnectOptions } from '../../connection/connect.js'
+import { cancelReason } from '../../connection/errors.js'
+import { prefixRange } from '../../connection/key-range.js'
+import { portions } from '../../data/keyspace/apply.js'
+import { clusterSource } from '../../data/keyspace/cluster.js'
+import { type Event, Event_EventType, type KeyValue } from '../../protocol/etcd/gen/kv.js'
+import type { DeepPartial, RequestOp } from '../../protocol/etcd/gen/rpc.js'
+import { identity } from '../framework/connecting.js'
+import { bytes, type CommandContext, defineCommand, UsageError } from '../framework/context.js'
+import type { Declaration, FlagsOf } from '../framework/parse.js'
+import { int64, uint64 } from '../framework/values.js'
+
+interface MirrorOptions {
+  prefix: Buffer
+  /** What stands in the place of the prefix in the copy. */
+  destinationPrefix: Buffer
+  /** Copy only what changed at this revision or later; 0n: all keys first. */
+  fromRevision: bigint
+  /** Operations in a transaction of the destination; 0: no limit. */
+  opsMax: number
+}
+
+export type MakeMirrorFlags = FlagsOf<typeof words>
+
+export interface MakeMirrorOptions {
+  mirror: MirrorOptions
+  destination: Pick<ConnectOptions, 'endpoints' | 'tls'>
+  /** As --user and --password; a password that is missing is asked for. */
+  identity: { user: string; password: string }
+}
+
+const words = (command: Declaration) =>
+  command
+    .argument('<destination>')
+    .option('--prefix <string>', 'copy only keys with this prefix', '')
+    .option('--rev <int>', 'copy only changes from this revision on', int64, 0n)
+    .option('--max-txn-ops <uint>', 'operations in a transaction of the destination', uint64, 128n)
+    .option('--dest-prefix <string>', 'prefix of the copied keys, instead of --prefix', '')
+    .option('--no-dest-prefix', 'copy the keys without their prefix', false)
+    .option('--dest-cert <string>', 'file with the client certificate for the destination, PEM', '')
+    .option('--dest-key <string>', 'file with the key of that certificate, PEM', '')
+    .option('--dest-cacert <string>', "file with the authorities of the destination's server", '')
+    .option('--dest-insecure-transport', 'no TLS to a destination without a scheme', true)
+    .option('--dest-user <string>', 'name or name:password for the destination', '')
+    .option('--dest-password <string>', 'password; --dest-user is then only the name', '')
+
+export const makeMirrorCommand = defineCommand({
+  words,
+  options: makeMirrorOptions,
+  async run(ctx, options) {
+    const destination = await destinationOf(ctx, options)
+    const source = await ctx.connect({ isSpread: true })
+    const { failure, report, stop } = reports(ctx)
+    try {
+      await Promise.race([mirror(ctx, { source, destination, report }, options.mirror), failure])
+    } finally {
+      stop()
+    }
+  },
+})
+
+export function makeMirrorOptions(
+  flags: MakeMirrorFlags,
+  args: readonly string[],
+): MakeMirrorOptions {
+  const [endpoint, ...rest] = args
+  if (endpoint === undefined || rest.length > 0) {
+    throw new UsageError('make-mirror takes one destination argument')
+  }
+  const { prefix, destPrefix, noDestPrefix, rev, maxTxnOps } = flags
+  if (destPrefix !== '' && noDestPrefix) {
+    const problem = '`--dest-prefix` and `--no-dest-prefix` cannot be set at the same time'
+    throw new UsageError(`${problem}, choose one`)
+  }
+  return {
+    mirror: {
+      prefix: bytes(prefix),
+      destinationPrefix: bytes(noDestPrefix ? '' : destPrefix || prefix),
+      fromRevision: rev > 1n ? rev : 0n,
+      opsMax: Number(maxTxnOps),
+    },
+    destination: { endpoints: [endpoint], tls: destinationTls(flags) },
+    identity: { user: flags.destUser, password: flags.destPassword },
+  }
+}
+
+function destinationTls(flags: MakeMirrorFlags): ConnectOptions['tls'] {
+  return {
+    cert: flags.destCert || undefined,
+    key: flags.destKey || undefined,
+    cacert: flags.destCacert || undefined,
+    insecureSkipVerify: false,
+    insecureTransport: flags.destInsecureTransport,
+  }
+}
+
+const reportMs = 30_000
+
+/** A context that goes by that name brings its credentials along, where no flag has any. */
+async function destinationOf(
+  ctx: CommandContext,
+  { destination, identity: typed }: MakeMirrorOptions,
+): Promise<Connection> {
+  const { endpoints, tls } = destination
+  const [name = ''] = endpoints
+  const hasFlags = typed.user !== '' || (tls?.cert ?? tls?.cacert) !== undefined
+  if (!hasFlags && (await ctx.hasContext(name))) return ctx.connectTo({ context: name })
+  const asking = { password: (prompt: string) => ctx.askPassword(prompt) }
+  const user = await identity(typed, asking, 'Destination Password: ')
+  const own = { user, token: undefined, guard: undefined, isSpread: true }
+  return ctx.connect({ ...destination, ...own })
+}
+
+interface Sides {
+  source: Connection
+  destination: Connection
+  /** Called for each number of keys or changes that the destination has now. */
+  report(count: number): void
+}
+
+/**
+ * First all keys, as they were at one revision; then every change from the next revision on, so
+ * that nothing is lost in between. Leases are not copied: that of one cluster means nothing in
+ * another.
+ */
+async function mirror(
+  { clock, signal }: CommandContext,
+  { source, destination, report }: Sides,
+  options: MirrorOptions,
+): Promise<void> {
+  const { prefix, opsMax } = options
+  const write = async (success: DeepPartial<RequestOp>[]): Promise<void> => {
+    await destination.kv.txn({ success }, { signal })
+    report(success.length)
+  }
+  let start = options.fromRevision
+  if (start === 0n) {
+    const parts = { connection: source, clock, call: { signal } }
+    const all = clusterSource(parts, { name: 'the source' })
+    const pairs = all.pairs(prefixRange(prefix), { detail: 'values' })
+    for await (const portion of portions(pairs, opsMax || undefined)) {
+      await write(portion.map((pair) => put(pair, options)))
+    }
+    start = BigInt(await all.revision()) + 1n
+  }
+  const create = { ...prefixRange(prefix), start_revision: String(start) }
+  for await (const answer of source.watch(create, { signal, waitsForLeader: true })) {
+    for (const success of transactions(answer.events, options)) await write(success)
+    if (answer.canceled) throw new Error(cancelReason(answer))
+  }
+}
+
+/**
+ * Changes of one revision were made together and are made together, in parts where they are more
+ * than the destination takes.
+ */
+function* transactions(
+  events: readonly Event[],
+  options: MirrorOptions,
+): Generator<DeepPartial<RequestOp>[]> {
+  const { opsMax } = options
+  let operations: DeepPartial<RequestOp>[] = []
+  let revision: string | undefined
+  for (const { type, kv } of events) {
+    if (kv === undefined) continue
+    const isFull = opsMax > 0 && operations.length === opsMax
+    if (operations.length > 0 && (isFull || kv.mod_revision !== revision)) {
+      yield operations
+      operations = []
+    }
+    revision = kv.mod_revision
+    const isDeletion = type === Event_EventType.DELETE
+    operations.push(
+      isDeletion ? { request_delete_range: { key: copied(kv.key, options) } } : put(kv, options),
+    )
+  }
+  if (operations.length > 0) yield operations
+}
+
+const put = (
+  { key, value }: Pick<KeyValue, 'key' | 'value'>,
+  options: MirrorOptions,
+): DeepPartial<RequestOp> => ({ request_put: { key: copied(key, options), value } })
+
+/** The key in the copy; the key itself begins with the prefix. */
+const copied = (key: Buffer, { prefix, destinationPrefix }: MirrorOptions): Buffer =>
+  Buffer.concat([destinationPrefix, key.subarray(prefix.length)])
+
+/** The running total on standard output; `failure` rejects when it cannot be written. */
+function reports(ctx: CommandContext) {
+  let total = 0
+  let fail: (reason: unknown) => void = () => {}
+  const failure = new Promise<never>((_resolve, reject) => {
+    fail = reject
+  })
+  const timer = ctx.clock.every(reportMs, () => void ctx.write(`${total}\n`).catch(fail))
+  return {
+    failure,
+    report(count: number): void {
+      total += count
+    },
+    stop: () => timer.cancel(),
+  }
+}

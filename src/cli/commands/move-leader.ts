@@ -1,0 +1,39 @@
+// move-leader <member id>: hands leadership over. Only the leader can, so the endpoint that leads
+// is looked for first.
+import type { StatusResponse } from '../../protocol/etcd/gen/rpc.js'
+import { defineCommand, UsageError } from '../framework/context.js'
+import { withEndpoint } from '../framework/endpoints.js'
+import { memberIdOf, type NamedMember, namedMember } from './member/named-member.js'
+
+export const moveLeaderCommand = defineCommand({
+  words: (command) => command.argument('<transferee-member-id>'),
+  options(_flags, args, line): NamedMember {
+    const [text, ...rest] = args
+    if (text === undefined || rest.length > 0) {
+      throw new UsageError('move-leader command needs 1 argument')
+    }
+    return namedMember(text, line, badId)
+  },
+  async run(ctx, options) {
+    const toId = await memberIdOf(ctx, options, badId)
+    const budget = ctx.commandBudget()
+    const { endpoints } = ctx.globals
+    for (const endpoint of endpoints) {
+      const isDone = await withEndpoint(ctx, endpoint, async ({ maintenance }) => {
+        const status = await maintenance.status(budget())
+        if (!isLeader(status)) return false
+        const request = { targetID: toId }
+        const response = await maintenance.moveLeader(request, budget())
+        const ids = { fromId: status.leader, toId }
+        await ctx.print({ kind: 'moveLeader', response, ...ids })
+        return true
+      })
+      if (isDone) return
+    }
+    if (endpoints.length === 0) await ctx.connect() // which tells that there are none
+    throw new UsageError(`no leader endpoint given at [${endpoints.join(' ')}]`)
+  },
+})
+
+const badId = (problem: string): UsageError => new UsageError(problem)
+const isLeader = ({ header, leader }: StatusResponse): boolean => header?.member_id === leader

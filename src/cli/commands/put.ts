@@ -1,0 +1,147 @@
+// put <key> [<value>]: stores one key. Without a value all of standard input is the value, so
+// that `cat file | tsctl put k` keeps binary files intact.
+import type { DeepPartial, PutRequest } from '../../protocol/etcd/gen/rpc.js'
+import {
+  bytes,
+  type CommandContext,
+  type CommandLine,
+  defineCommand,
+  parseLeaseId,
+  UsageError,
+} from '../framework/context.js'
+import type { Declaration, FlagsOf } from '../framework/parse.js'
+import { int64, shortDurationMs, ValueError } from '../framework/values.js'
+import type { PutCondition } from './put/guarded.js'
+
+export type PutFlags = FlagsOf<typeof words>
+
+export interface PutOptions {
+  key: string
+  value: string | undefined // undefined: read standard input
+  leaseId: bigint
+  prevKv: boolean
+  ignoreValue: boolean
+  ignoreLease: boolean
+  /** What must hold, or nothing is written. */
+  condition: PutCondition
+  /** Seconds of a lease made for this key; undefined: none. */
+  ttlSeconds: number | undefined
+  /** Words behind the value, which etcdctl lets pass. */
+  ignored?: readonly string[]
+  /** The key is there for as long as this runs. */
+  command?: readonly string[]
+}
+
+const words = (command: Declaration) =>
+  command
+    .argument('<key>')
+    .argument('[value]')
+    .option('--lease <string>', 'lease ID in hexadecimal to attach to the key', '0')
+    .option('--prev-kv', 'print the previous pair', false)
+    .option('--ignore-value', 'keep the current value', false)
+    .option('--ignore-lease', 'keep the current lease', false)
+    .option('--if-absent', 'only if there is no such key; else exit code 7', false)
+    .option('--if-rev <revision>', 'only if the key was changed last at this revision', int64)
+    .option('--if-value <string>', 'only if the key has this value')
+    .option('--ttl <duration>', 'delete the key after this time: 30s, 5m', ttl)
+    .option('--while', 'keep the key while a command runs: put <key> <value> --while -- command')
+
+export const putCommand = defineCommand({
+  words,
+  options: putOptions,
+  async run(ctx, options) {
+    const { command, key, value } = options
+    if (command !== undefined && value !== undefined) {
+      const { putWhile } = await import('./put/while.js')
+      const { ttlSeconds = 10 } = options
+      return putWhile(ctx, { key, value, ttlSeconds, command })
+    }
+    const request = putRequest(options, await valueToStore(ctx, options))
+    const budget = ctx.commandBudget()
+    const connection = await ctx.connect()
+    const { condition, ttlSeconds, ignored } = options
+    if (ignored !== undefined && ctx.stderr.isTTY) {
+      ctx.warn(`ignored: ${ignored.join(' ')}; a value with spaces needs quotes\n`)
+    }
+    const { isAbsent, revision, value: expected } = condition
+    const isPlain = !isAbsent && [revision, expected, ttlSeconds].every((one) => one === undefined)
+    const response = isPlain
+      ? await connection.kv.put(request, budget())
+      : await (await import('./put/guarded.js')).guardedPut(
+          connection,
+          { ...options, request },
+          budget,
+        )
+    await ctx.print({ kind: 'put', response })
+  },
+})
+
+/** Leases count whole seconds. */
+function ttl(text: string): number {
+  const seconds = Math.ceil(shortDurationMs(text) / 1000)
+  if (seconds > 0) return seconds
+  throw new ValueError('a key cannot live for less than a second')
+}
+
+export const noValue = 'put command needs 1 argument and input from stdin or 2 arguments'
+
+/** Further positionals are let pass, as etcdctl does. */
+export function putOptions(
+  flags: PutFlags,
+  args: readonly string[],
+  line?: Pick<CommandLine, 'beforeSeparator' | 'given'>,
+): PutOptions {
+  const { lease, ifAbsent, ifRev, ifValue, ttl: ttlSeconds, while: isWhile, ...kept } = flags
+  const [key, value, ...ignored] = args
+  if (key === undefined) throw new UsageError(noValue)
+  if (flags.ignoreValue && value !== undefined) {
+    throw new UsageError("put command needs only 1 argument when 'ignore-value' is set")
+  }
+  const leaseId = parseLeaseId(lease, 'bad lease ID')
+  if (ttlSeconds !== undefined && (leaseId !== 0n || flags.ignoreLease)) {
+    throw new UsageError('--ttl creates its own lease, so it cannot be used with --lease')
+  }
+  const condition = { isAbsent: ifAbsent, revision: ifRev, value: ifValue }
+  const options = { ...kept, key, value, leaseId, condition, ttlSeconds }
+  if (isWhile === true) return { ...options, command: commandOf(ignored, line) }
+  return ignored.length === 0 ? options : { ...options, ignored }
+}
+
+/** Of the flags of put, those that say something else than --while. */
+const otherwise = ['lease', 'prev-kv', 'ignore-value', 'ignore-lease', 'if-rev', 'if-value']
+
+function commandOf(
+  command: readonly string[],
+  line: Pick<CommandLine, 'beforeSeparator' | 'given'> | undefined,
+): readonly string[] {
+  const other = otherwise.find((name) => line?.given.has(name))
+  if (other !== undefined) {
+    throw new UsageError(
+      `--while creates a new key with its own lease, so it cannot be used with --${other}`,
+    )
+  }
+  if (line?.beforeSeparator === 2 && command.length > 0) return command
+  throw new UsageError('--while needs a value and a command: put <key> <value> --while -- command')
+}
+
+export function putRequest(
+  { key, leaseId, prevKv, ignoreValue, ignoreLease }: PutOptions,
+  value: Buffer,
+): DeepPartial<PutRequest> {
+  return {
+    key: bytes(key),
+    value,
+    lease: String(leaseId),
+    prev_kv: prevKv,
+    ignore_value: ignoreValue,
+    ignore_lease: ignoreLease,
+  }
+}
+
+async function valueToStore(ctx: CommandContext, { value, ignoreValue }: PutOptions) {
+  if (ignoreValue) return bytes('')
+  if (value !== undefined) return bytes(value)
+  const input = await ctx.readStdin()
+  if (input.length === 0) throw new UsageError(noValue)
+  return input
+}

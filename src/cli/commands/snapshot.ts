@@ -1,0 +1,100 @@
+// snapshot save|status|restore|hashkv|verify: backup of a database and what can be done with it.
+// Those that need no server stand here too, where etcdctl had them up to 3.5: later releases keep
+// them in etcdutl.
+
+import { digestProblem } from '../../data/snapshot/digest.js'
+import { snapshotHashKv } from '../../data/snapshot/hashkv.js'
+import { snapshotStatus } from '../../data/snapshot/status.js'
+import { together } from '../../data/snapshot/together.js'
+import { verifySnapshot } from '../../data/snapshot/verify.js'
+import { CommandError, defineCommand, defineGroup, UsageError } from '../framework/context.js'
+import { withSpinner } from '../framework/progress-line.js'
+import { int64 } from '../framework/values.js'
+import { restoreCommand } from './snapshot/restore.js'
+import { saveCommand } from './snapshot/save.js'
+
+function fileOptions(what: string, args: readonly string[]) {
+  const [file, ...rest] = args
+  if (file === undefined || rest.length > 0) {
+    throw new UsageError(`${what} requires exactly one argument`)
+  }
+  return { file }
+}
+
+export const statusCommand = defineCommand({
+  words: (command) => command.argument('<filename>'),
+  options: (_flags, args) => fileOptions('snapshot status', args),
+  async run(ctx, { file }) {
+    const { files } = ctx
+    const [status, problem] = await withSpinner(ctx, `Reading ${file}`, (progress) =>
+      together(snapshotStatus(file, { files, progress }), digestProblem(file, { files })),
+    )
+    await ctx.print({ kind: 'snapshotStatus', status })
+    // The pages may be in order and a value damaged all the same: the figures are of what is there.
+    if (problem !== undefined) throw new CommandError(problem, { exitCode: 1 })
+  },
+})
+
+const verifyCommand = defineCommand({
+  words: (command) => command.argument('<filename>'),
+  options: (_flags, args) => fileOptions('snapshot verify', args),
+  async run(ctx, { file }) {
+    const { files } = ctx
+    const report = await withSpinner(ctx, `Verifying ${file}`, (progress) =>
+      verifySnapshot(file, { files, progress }),
+    )
+    await ctx.print({ kind: 'snapshotVerify', report })
+    if (report.findingCount > 0) {
+      const problem = `snapshot file verification failed. ${report.findingCount} problems found.`
+      throw new CommandError(problem, { exitCode: 1 })
+    }
+  },
+})
+
+export const hashKvCommand = defineCommand({
+  words: (command) =>
+    command
+      .argument('<filename>')
+      .option('--rev <int>', 'history up to this revision; 0: all', int64, 0n),
+  options({ rev }, args) {
+    const [file] = args
+    if (file === undefined || args.length > 1) {
+      throw new UsageError(`accepts 1 arg(s), received ${args.length}`, 1)
+    }
+    return { file, revision: Number(rev) }
+  },
+  async run(ctx, { file, revision }) {
+    const hash = await snapshotHashKv(file, { files: ctx.files, revision })
+    await ctx.print({ kind: 'snapshotHashKv', hash })
+  },
+})
+
+const fileCommands = {
+  status: {
+    summary: 'Prints hash, revision, number of keys, size and version of a snapshot file',
+    command: statusCommand,
+  },
+  restore: {
+    summary: 'Creates the data directory of a new member from a snapshot file',
+    command: restoreCommand,
+  },
+  hashkv: {
+    summary: 'Prints the hash over the keys of a snapshot file and their history',
+    command: hashKvCommand,
+  },
+  verify: {
+    summary: 'Checks digest, pages and every record of a snapshot file',
+    command: verifyCommand,
+  },
+}
+
+export const snapshotCommand = defineGroup({
+  save: {
+    summary: 'Stores a snapshot of the database of an endpoint in a file',
+    command: saveCommand,
+  },
+  ...fileCommands,
+})
+
+/** Those that need no server, as etcdutl has them. */
+export const snapshotFileCommand = defineGroup(fileCommands)

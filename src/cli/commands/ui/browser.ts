@@ -1,0 +1,25 @@
+// browser.ts: opens an address in the browser of the machine, where somebody sits in front of one.
+import { spawn } from 'node:child_process'
+import type { Environment } from '../../framework/context.js'
+
+/** What opens an address as a click would; undefined: there is no screen. */
+export function opener(
+  platform: NodeJS.Platform,
+  env: Environment,
+): readonly [file: string, ...args: string[]] | undefined {
+  // Over ssh the browser would open on the other machine.
+  if (env.SSH_CONNECTION !== undefined) return undefined
+  if (platform === 'darwin') return ['open']
+  if (platform === 'win32') return ['rundll32', 'url.dll,FileProtocolHandler']
+  const hasScreen = env.DISPLAY !== undefined || env.WAYLAND_DISPLAY !== undefined
+  return hasScreen ? ['xdg-open'] : undefined
+}
+
+export function openBrowser(address: string, env: Environment): void {
+  const [file, ...args] = opener(process.platform, env) ?? []
+  if (file === undefined) return
+  const child = spawn(file, [...args, address], { stdio: 'ignore', detached: true })
+  // The address is printed: whoever has no such program opens it by hand.
+  child.on('error', () => undefined)
+  child.unref()
+}

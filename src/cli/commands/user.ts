@@ -1,0 +1,191 @@
+// user add|delete|get|list|passwd|grant-role|revoke-role: who may come in, and in which roles.
+import { type CommandContext, defineGroup, subcommand, UsageError } from '../framework/context.js'
+import { refuseMix } from '../framework/one-cluster.js'
+import type { Declaration } from '../framework/parse.js'
+import { nameArgument, textArgument } from '../framework/text-argument.js'
+import { localPath } from '../framework/values.js'
+import type { RoleAnswer } from '../output/result.js'
+
+export interface UserOptions {
+  user: string
+}
+
+function userOptions(word: string) {
+  return (_flags: unknown, args: readonly string[]): UserOptions => ({
+    user: nameArgument(args, `user ${word} command requires user name as its argument`),
+  })
+}
+
+/** Where the password of a user comes from. A line of input is one word, without a prompt. */
+export type PasswordSource = { known: string } | 'nowhere' | 'prompt' | 'input'
+
+export interface AddOptions extends UserOptions {
+  password: PasswordSource
+}
+
+interface InteractiveFlags {
+  interactive: boolean
+}
+
+interface AddFlags extends InteractiveFlags {
+  newUserPassword: string
+  noPassword: boolean
+}
+
+export function userAddOptions(flags: AddFlags, args: readonly string[]): AddOptions {
+  const name = nameArgument(args, 'user add command requires user name as its argument')
+  if (flags.noPassword) return { user: name, password: 'nowhere' }
+  const { newUserPassword } = flags
+  if (newUserPassword !== '') {
+    return { user: name, password: { known: textArgument(newUserPassword) } }
+  }
+  const colon = name.indexOf(':')
+  if (colon < 0) return { user: name, password: askedFor(flags) }
+  if (colon === 0) throw new UsageError('empty user name is not allowed')
+  return { user: name.slice(0, colon), password: { known: name.slice(colon + 1) } }
+}
+
+const askedFor = ({ interactive }: InteractiveFlags): PasswordSource =>
+  interactive ? 'prompt' : 'input'
+
+/** Asks before anything is connected to: a person may take longer than a connection lasts. */
+async function passwordFrom(ctx: CommandContext, { user, password }: AddOptions): Promise<string> {
+  if (password === 'nowhere') return ''
+  if (password === 'prompt') return textArgument(await askTwice(ctx, user))
+  if (password !== 'input') return password.known
+  const [word = ''] = (await ctx.askPassword()).split(/\s/, 1)
+  return textArgument(word)
+}
+
+async function askTwice(ctx: CommandContext, user: string): Promise<string> {
+  const first = await ctx.askPassword(`Password of ${user}: `)
+  if (first === '') throw new UsageError('empty password')
+  const again = await ctx.askPassword(`Type password of ${user} again for confirmation: `)
+  if (again !== first) throw new UsageError('given passwords are different')
+  return first
+}
+
+function userRoleOptions(complaint: string) {
+  return (_flags: unknown, args: readonly string[]): UserOptions & { role: string } => {
+    const [user, role, ...rest] = args
+    if (user === undefined || role === undefined || rest.length > 0) throw new UsageError(complaint)
+    return { user: textArgument(user), role: textArgument(role) }
+  }
+}
+
+const withName = <Flags>(command: Declaration<Flags>) => command.argument('<user name>')
+
+const withInteractive = <Flags>(command: Declaration<Flags>) =>
+  command.option('--interactive', 'ask for the password; otherwise read one word of input', true)
+
+export const userCommand = defineGroup({
+  add: subcommand('Creates a user', {
+    words: (command) =>
+      withInteractive(command.argument('<user name or user:password>'))
+        .option('--new-user-password <string>', 'the password of the new user', '')
+        .option('--no-password', 'a user without a password, known by its certificate', false),
+    options: userAddOptions,
+    async run(ctx, options) {
+      await refuseMix(ctx)
+      const { user } = options
+      const password = await passwordFrom(ctx, options)
+      const noPassword = options.password === 'nowhere'
+      const { auth } = await ctx.connect()
+      const request = { name: user, password, options: { no_password: noPassword } }
+      const response = await auth.userAdd(request, ctx.commandBudget()())
+      await ctx.print({ kind: 'userAdd', user, response })
+    },
+  }),
+  delete: subcommand('Deletes a user', {
+    words: withName,
+    options: userOptions('delete'),
+    async run(ctx, { user }) {
+      await refuseMix(ctx)
+      const { auth } = await ctx.connect()
+      const response = await auth.userDelete({ name: user }, ctx.commandBudget()())
+      await ctx.print({ kind: 'userDelete', user, response })
+    },
+  }),
+  get: subcommand('Prints the roles of a user', {
+    words: (command) => withName(command).option('--detail', 'print what each role allows', false),
+    options({ detail }, args) {
+      return { ...userOptions('get')(undefined, args), detail }
+    },
+    async run(ctx, options) {
+      const { user, detail } = options
+      const { auth } = await ctx.connect()
+      const budget = ctx.commandBudget()
+      const response = await auth.userGet({ name: user }, budget())
+      if (!detail) return ctx.print({ kind: 'userGet', user, response })
+      const roles: RoleAnswer[] = []
+      for (const role of response.roles) {
+        roles.push({ role, response: await auth.roleGet({ role }, budget()) })
+      }
+      await ctx.print({ kind: 'userDetail', user, roles })
+    },
+  }),
+  'grant-role': subcommand('Grants a role to a user', {
+    words: (command) => withName(command).argument('<role name>'),
+    options: userRoleOptions('user grant command requires user name and role name as its argument'),
+    async run(ctx, options) {
+      await refuseMix(ctx)
+      const { user, role } = options
+      const { auth } = await ctx.connect()
+      const response = await auth.userGrantRole({ user, role }, ctx.commandBudget()())
+      await ctx.print({ kind: 'userGrantRole', user, role, response })
+    },
+  }),
+  list: subcommand('Prints the names of all users', {
+    options(_flags, args): undefined {
+      if (args.length > 0) throw new UsageError('user list command requires no arguments')
+    },
+    async run(ctx) {
+      const { auth } = await ctx.connect()
+      await ctx.print({ kind: 'userList', response: await auth.userList(ctx.commandBudget()()) })
+    },
+  }),
+  passwd: subcommand('Changes the password of a user', {
+    words: (command) =>
+      withInteractive(withName(command))
+        .option('--data-dir <string>', 'change it in the directory of a stopped member', localPath)
+        .option(
+          '--wal-dir <string>',
+          'directory of its log; default: member/wal in --data-dir',
+          localPath,
+        ),
+    options(flags, args) {
+      const { dataDir, walDir } = flags
+      if (dataDir === '') throw new UsageError('--data-dir needs the directory of a stopped member')
+      if (walDir === '') throw new UsageError('--wal-dir needs the directory of its log')
+      if (dataDir === undefined && walDir !== undefined) {
+        throw new UsageError('--wal-dir is for a stopped member, which --data-dir names')
+      }
+      const user = userOptions('passwd')(undefined, args)
+      return { ...user, password: askedFor(flags), dataDir, walDir }
+    },
+    async run(ctx, options) {
+      await refuseMix(ctx)
+      const password = await passwordFrom(ctx, options)
+      const { user, dataDir, walDir } = options
+      if (dataDir !== undefined) {
+        const { changeOffline } = await import('./user/offline-passwd.js')
+        return changeOffline(ctx, { user, password, dataDir, walDir })
+      }
+      const { auth } = await ctx.connect()
+      const request = { name: options.user, password }
+      const response = await auth.userChangePassword(request, ctx.commandBudget()())
+      await ctx.print({ kind: 'userPasswd', response })
+    },
+  }),
+  'revoke-role': subcommand('Removes a role from a user', {
+    words: (command) => withName(command).argument('<role name>'),
+    options: userRoleOptions('user revoke-role requires user name and role name as its argument'),
+    async run(ctx, options) {
+      await refuseMix(ctx)
+      const { user, role } = options
+      const { auth } = await ctx.connect()
+      const response = await auth.userRevokeRole({ name: user, role }, ctx.commandBudget()())
+      await ctx.print({ kind: 'userRevokeRole', user, role, response })
+    },
+  }),
+})

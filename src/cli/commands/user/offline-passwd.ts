@@ -1,0 +1,31 @@
+// offline-passwd.ts: user passwd NAME --data-dir DIR: for when nobody knows root's password. Users
+// are the same on all members, and only this one hears of the change; so the last step is to change
+// it once more through this member, as anybody does, which all of them hear of.
+
+import { setPassword } from '../../../data/snapshot/set-password.js'
+import type { CommandContext } from '../../framework/context.js'
+import { printedCommand } from '../../framework/printed-command.js'
+import { atStoppedMember } from '../defrag/offline.js'
+
+export interface OfflinePasswd {
+  user: string
+  password: string
+  dataDir: string
+  walDir: string | undefined
+}
+
+export async function changeOffline(ctx: CommandContext, change: OfflinePasswd): Promise<void> {
+  const { user, dataDir } = change
+  const { memberCount, own } = await atStoppedMember(ctx, { dataDir }, (parts) =>
+    setPassword(dataDir, change, { ...parts, random: ctx.random }),
+  )
+  await ctx.write('Password updated\n')
+  if (memberCount < 2) return ctx.write(`Start the member: ${user} can log in.\n`)
+  const [endpoint] = own?.clientUrls ?? []
+  const place = endpoint === undefined ? undefined : { endpoints: [endpoint] }
+  const command = printedCommand(['--user', user, 'user', 'passwd', user], ctx, place)
+  await ctx.write(
+    `Only this one of ${memberCount} members knows the new password. Start it, and change ` +
+      `the password again through it, which changes it on all members:\n  ${command}\n`,
+  )
+}

@@ -1,0 +1,107 @@
+// wait <key>: waits until a key exists, is gone, or has a value. For scripts that start things in
+// order.
+
+import type { Connection } from '../../connection/connection.js'
+import { ContextError } from '../../connection/errors.js'
+import type { Timer } from '../../platform/clock.js'
+import { Event_EventType } from '../../protocol/etcd/gen/kv.js'
+import { bytes, CommandError, defineCommand, goQuote, UsageError } from '../framework/context.js'
+import { shortDurationMs } from '../framework/values.js'
+
+export interface WaitOptions {
+  key: string
+  /** Until it is gone, until it exists, or until it has this value. */
+  until: 'deleted' | 'there' | { value: string }
+  /** 0: for ever. */
+  timeoutMs: number
+}
+
+export const waitCommand = defineCommand({
+  words: (command) =>
+    command
+      .argument('<key>')
+      .option('--deleted', 'wait until the key is gone', false)
+      .option('--value <string>', 'wait until the key has this value')
+      .addOption<{ timeout: number }>(
+        command
+          .createOption('--timeout <duration>', 'how long to wait; 0: for ever')
+          .default(30_000, '30s')
+          .argParser(shortDurationMs),
+      ),
+  options(flags, args): WaitOptions {
+    const [key, ...rest] = args
+    const { deleted, value, timeout: timeoutMs } = flags
+    if (key === undefined || rest.length > 0) throw new UsageError('wait needs one key')
+    if (deleted && value !== undefined) {
+      throw new UsageError('a key that is gone has no value: choose --deleted or --value')
+    }
+    const until = deleted ? 'deleted' : value === undefined ? 'there' : { value }
+    return { key, until, timeoutMs }
+  },
+  async run(ctx, options) {
+    const { key, until, timeoutMs } = options
+    const over = new AbortController()
+    // To connect may take longer than a short wait, and is no part of it.
+    const looked = { isAnswered: false, isLate: false }
+    let timer: Timer | undefined
+    if (timeoutMs > 0) {
+      timer = ctx.clock.after(timeoutMs, () => {
+        looked.isLate = true
+        const moreMs = looked.isAnswered ? 0 : Math.max(0, ctx.globals.dialTimeoutMs - timeoutMs)
+        timer = ctx.clock.after(moreMs, () => over.abort())
+      })
+    }
+    const signal = AbortSignal.any([ctx.signal, over.signal])
+    const connection = await ctx.connect()
+    try {
+      if (await holds(connection, options, { signal, looked })) return
+    } catch (error) {
+      if (!over.signal.aborted) throw error
+    } finally {
+      timer?.cancel()
+    }
+    if (ctx.signal.aborted) return
+    if (!looked.isAnswered) {
+      const cause = connection.lastConnectError ?? new ContextError('deadlineExceeded')
+      const problem = `no server said whether ${goQuote(key)} exists within ${timeoutMs / 1000}s`
+      throw new CommandError(problem, { exitCode: 2, cause })
+    }
+    const what =
+      until === 'deleted'
+        ? 'still exists'
+        : until === 'there'
+          ? 'does not exist'
+          : `does not have the value ${goQuote(until.value)}`
+    throw new CommandError(`${goQuote(key)} ${what} after ${timeoutMs / 1000}s`, { exitCode: 7 })
+  },
+})
+
+/** False when the wait was ended. */
+async function holds(
+  connection: Connection,
+  { key: name, until }: WaitOptions,
+  { signal, looked }: { signal: AbortSignal; looked: { isAnswered: boolean; isLate: boolean } },
+): Promise<boolean> {
+  const key = bytes(name)
+  const isMet = (value: Buffer | undefined): boolean =>
+    until === 'deleted'
+      ? value === undefined
+      : value !== undefined && (until === 'there' || value.equals(bytes(until.value)))
+  for (;;) {
+    const { kvs, header } = await connection.kv.range({ key }, { signal })
+    looked.isAnswered = true
+    if (isMet(kvs[0]?.value)) return true
+    if (looked.isLate) return false
+    const next = String(BigInt(header?.revision ?? '0') + 1n)
+    let isCompacted = false
+    for await (const answer of connection.watch({ key, start_revision: next }, { signal })) {
+      for (const { type, kv } of answer.events) {
+        if (isMet(type === Event_EventType.DELETE ? undefined : kv?.value)) return true
+      }
+      isCompacted = answer.compact_revision !== '0'
+      if (answer.canceled && !isCompacted) throw new Error(answer.cancel_reason)
+    }
+    // What happened meanwhile is gone already: look again.
+    if (!isCompacted) return false
+  }
+}

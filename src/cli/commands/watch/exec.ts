@@ -1,0 +1,46 @@
+// exec.ts: the command that `watch … -- command` runs for each event, one after the other.
+// It sees the event in its environment and writes where we write. It reads nothing, as under
+// etcdctl, except with -w jsonl: then its standard input is the event, as the line that is printed.
+import { type Event, Event_EventType } from '../../../protocol/etcd/gen/kv.js'
+import { WatchResponse } from '../../../protocol/etcd/gen/rpc.js'
+import { quoted, quotedList } from '../../../protocol/etcd/quote.js'
+import { failureText, startChild } from '../../framework/child.js'
+import { type CommandContext, CommandError } from '../../framework/context.js'
+
+/** Throws a CommandError, its text already said, when the command fails. */
+export async function runForEvents(
+  ctx: CommandContext,
+  command: readonly string[],
+  { header, events }: WatchResponse,
+): Promise<void> {
+  const lineOf = ctx.globals.writeOut === 'jsonl' ? await eventLines() : undefined
+  for (const event of events) {
+    const env = { ...ctx.env, ...eventVariables(header?.revision ?? '0', event) }
+    const stdin = lineOf === undefined ? 'ignore' : { text: lineOf(event) }
+    const failure = failureText(await startChild(command, env, { stdin }).ending)
+    if (failure === undefined) continue
+    ctx.warn(`command ${quotedList(command)} error (${failure})\n`)
+    throw new CommandError('', { exitCode: 1 })
+  }
+}
+
+async function eventLines(): Promise<(event: Event) => Uint8Array> {
+  const { formatFor } = await import('../../output/format.js')
+  const settings = { hex: false, tableStyle: 'ascii', columns: [], isTerminal: false } as const
+  const format = await formatFor('jsonl', { ...settings, color: false })
+  return (event) => {
+    const response = WatchResponse.fromPartial({ events: [event] })
+    const withPrevious = event.prev_kv !== undefined
+    return Buffer.from(format.print({ kind: 'watch', response, withPrevious }).stdout)
+  }
+}
+
+/** The quotes are part of the values: keys may hold anything. */
+function eventVariables(revision: string, { type, kv }: Event): Record<string, string> {
+  return {
+    ETCD_WATCH_REVISION: revision,
+    ETCD_WATCH_EVENT_TYPE: type === Event_EventType.DELETE ? '"DELETE"' : '"PUT"',
+    ETCD_WATCH_KEY: quoted(kv?.key ?? ''),
+    ETCD_WATCH_VALUE: quoted(kv?.value ?? ''),
+  }
+}

@@ -1,0 +1,61 @@
+// Converts the end of a fast-path call to the gRPC status that the full CLI's transport would
+// report. It is loaded lazily, because a call that succeeds in the usual way does not need it.
+
+import { errorOfReset, errorOfTrailers, foreignAnswer } from '../../protocol/grpc/client/answer.js'
+import { errorCode } from '../../protocol/grpc/h2/frames.js'
+import { HpackDecoder } from '../../protocol/grpc/h2/hpack-decoder.js'
+import { Status } from '../../protocol/grpc/status.js'
+import type { CallStatus } from '../framework/fast-path-result.js'
+
+/** The contents of an HTTP/2 stream that the server has ended normally. */
+export interface CompletedStream {
+  readonly kind: 'complete'
+  /** The HPACK-encoded headers, followed by the trailers unless the response has only headers. */
+  readonly headerBlocks: readonly Buffer[]
+  readonly body: Buffer
+}
+
+/** The ways in which a call can end without a status from the server. */
+export type CallFailure =
+  | { readonly kind: 'timeout' }
+  | { readonly kind: 'reset'; readonly code: number; readonly isDeadlineNear: boolean }
+  | { readonly kind: 'lost'; readonly peer: string; readonly reason: string }
+
+export const malformedResponse: CallStatus = {
+  code: Status.internal,
+  details: 'the server sent a malformed response',
+}
+
+const deadlineExceeded: CallStatus = {
+  code: Status.deadlineExceeded,
+  details: 'context deadline exceeded',
+}
+
+/** The limit for the decoded size of one header block. */
+const listBytesMax = 64 * 1024
+
+/** Returns the error with which a call ended, or undefined if its status is OK. */
+export function callError(end: CompletedStream | CallFailure): CallStatus | undefined {
+  switch (end.kind) {
+    case 'complete':
+      return decodeStatus(end.headerBlocks)
+    case 'timeout':
+      return deadlineExceeded
+    case 'reset':
+      // The server enforces the deadline too, and may cancel the stream before our timer fires.
+      if (end.code === errorCode.cancel && end.isDeadlineNear) return deadlineExceeded
+      return errorOfReset(end.code, { isSilent: false })
+    case 'lost':
+      return { code: Status.unavailable, details: `connection to ${end.peer} lost: ${end.reason}` }
+  }
+}
+
+function decodeStatus(headerBlocks: readonly Buffer[]): CallStatus | undefined {
+  try {
+    const decoder = new HpackDecoder({ listBytesMax })
+    const sections = headerBlocks.map((block) => decoder.decode(block, 0, block.length).headers)
+    return foreignAnswer(sections[0] ?? {}) ?? errorOfTrailers(sections.at(-1) ?? {})
+  } catch {
+    return malformedResponse
+  }
+}

@@ -1,0 +1,150 @@
+// The commands of the fast path, each with its request and its output:
+//
+//     get KEY [--print-value-only] [--keys-only] [--rev=REVISION] [--consistency=l|s]
+//     put KEY VALUE [--lease=ID]
+//     del KEY
+//     member list
+//
+// Each also takes --endpoints, --cacert, --cert, --key and --command-timeout. A request must be the
+// one that the full CLI would send, byte for byte; a property test compares them.
+import { bytesField, numberField } from '../../protocol/etcd/fields.js'
+import { readVarint, writeVarint64 } from '../../protocol/etcd/varint.js'
+import { type FieldSpan, fieldAt } from '../../protocol/etcd/wire.js'
+import { smallRange } from '../output/raw-range.js'
+import { type FlagName, type SimpleArguments, splitArguments } from './arguments.js'
+import type { SingleRequest } from './single-call.js'
+import { type FastPathEnvironment, findTarget } from './target.js'
+
+/** A command that the fast path can run. */
+export interface FastCommand {
+  readonly request: SingleRequest
+  /** Converts the encoded response to the text of the `simple` output format. */
+  format(response: Buffer): Promise<Uint8Array>
+}
+
+/** The part of a command that does not depend on the connection settings. */
+interface Operation extends Pick<SingleRequest, 'path' | 'message' | 'isRead'> {
+  /** The flags that the command takes in addition to `connectionFlags`. */
+  readonly flags: readonly FlagName[]
+  readonly format: FastCommand['format']
+}
+
+const connectionFlags: readonly FlagName[] = [
+  'endpoints',
+  'cacert',
+  'cert',
+  'key',
+  'command-timeout',
+]
+
+/** A longer wait needs the keepalive pings of the full CLI, which begin after 10 seconds. */
+const timeoutPattern = /^([1-9]|10)s$/
+
+/** Returns undefined if the command line needs the full CLI. */
+export function parseFastCommand(
+  args: readonly string[],
+  environment: FastPathEnvironment,
+): FastCommand | undefined {
+  const parsed = splitArguments(args)
+  const operation = parsed && findOperation(parsed)
+  if (parsed === undefined || operation === undefined) return undefined
+  for (const flag of parsed.flags.keys()) {
+    if (!connectionFlags.includes(flag) && !operation.flags.includes(flag)) return undefined
+  }
+  const timeout = timeoutPattern.exec(parsed.flags.get('command-timeout') ?? '5s')
+  const target = findTarget(parsed.flags, environment)
+  if (timeout === null || target === undefined) return undefined
+  const { path, message, isRead, format } = operation
+  const timeoutMs = Number(timeout[1]) * 1000
+  return { request: { ...target, path, message, isRead, timeoutMs }, format }
+}
+
+function findOperation({ positionals, flags }: SimpleArguments): Operation | undefined {
+  const [name, key, value] = positionals
+  if (key === undefined || positionals.length > 3) return undefined
+  if (value !== undefined) return name === 'put' ? put({ key, value }, flags) : undefined
+  if (name === 'get') return get(key, flags)
+  if (name === 'del') return del(key)
+  return name === 'member' && key === 'list' ? memberList() : undefined
+}
+
+/** The protobuf tags of the numeric fields that these commands write or read. */
+const tag = {
+  rangeRevision: 0x20,
+  rangeSerializable: 0x38,
+  rangeKeysOnly: 0x40,
+  putLease: 0x18,
+  deleteRangeDeleted: 0x10,
+  memberListLinearizable: 0x08,
+} as const
+
+function get(key: string, flags: SimpleArguments['flags']): Operation | undefined {
+  const fields = [bytesField(1, Buffer.from(key))]
+  const revision = flags.get('rev')
+  if (revision !== undefined) {
+    if (!/^[1-9][0-9]{0,14}$/.test(revision)) return undefined
+    fields.push(numberField(tag.rangeRevision, Number(revision)))
+  }
+  const consistency = flags.get('consistency') ?? 'l'
+  if (consistency !== 'l' && consistency !== 's') return undefined
+  if (consistency === 's') fields.push(numberField(tag.rangeSerializable, 1))
+  if (flags.has('keys-only')) fields.push(numberField(tag.rangeKeysOnly, 1))
+  return {
+    flags: ['rev', 'consistency', 'keys-only', 'print-value-only'],
+    path: '/etcdserverpb.KV/Range',
+    message: Buffer.concat(fields),
+    isRead: true,
+    format: async (response) => smallRange(response, { valuesOnly: flags.has('print-value-only') }),
+  }
+}
+
+function put(
+  { key, value }: { key: string; value: string },
+  flags: SimpleArguments['flags'],
+): Operation | undefined {
+  const fields = [bytesField(1, Buffer.from(key)), bytesField(2, Buffer.from(value))]
+  const lease = flags.get('lease')
+  if (lease !== undefined) {
+    // The pattern matches a positive 64-bit integer in hexadecimal.
+    if (!/^(?:[1-7][0-9a-f]{15}|[1-9a-f][0-9a-f]{0,14})$/.test(lease)) return undefined
+    const field = Buffer.of(tag.putLease, ...Buffer.alloc(10))
+    fields.push(field.subarray(0, writeVarint64(field, 1, BigInt(`0x${lease}`))))
+  }
+  return {
+    flags: ['lease'],
+    path: '/etcdserverpb.KV/Put',
+    message: Buffer.concat(fields),
+    isRead: false,
+    format: async () => Buffer.from('OK\n'),
+  }
+}
+
+function del(key: string): Operation {
+  return {
+    flags: [],
+    path: '/etcdserverpb.KV/DeleteRange',
+    message: bytesField(1, Buffer.from(key)),
+    isRead: false,
+    format: async (response) => Buffer.from(`${deletedCount(response)}\n`),
+  }
+}
+
+function deletedCount(response: Buffer): number {
+  const field: FieldSpan = { tag: 0, from: 0, to: 0 }
+  let count = 0
+  for (let offset = 0; offset < response.length; offset = field.to) {
+    fieldAt(response, offset, response.length, field)
+    if (field.tag === tag.deleteRangeDeleted) count = readVarint(response, field.from, field.to)
+  }
+  return count
+}
+
+function memberList(): Operation {
+  return {
+    flags: [],
+    path: '/etcdserverpb.Cluster/MemberList',
+    message: numberField(tag.memberListLinearizable, 1),
+    isRead: true,
+    format: async (response) => (await import('./member-list.js')).formatMemberList(response),
+  }
+}

@@ -1,0 +1,23 @@
+// Opens the TLS connection of a fast-path call. It is loaded lazily, together with the TLS code.
+
+import type { Clock } from '../../platform/clock.js'
+import type { Address } from '../../protocol/grpc/address.js'
+import { SecureDialer, type SecureSocket } from '../../protocol/grpc/tls/secure-dial.js'
+import { pemFile } from './pem-file.js'
+import type { TlsFiles } from './target.js'
+
+/** Throws if a file cannot be read or is obviously not a PEM file. */
+export function dialTls(
+  address: Address,
+  { cacert, cert, key }: TlsFiles,
+  clock: Clock,
+): SecureSocket {
+  const dialer = new SecureDialer({
+    ca: pemFile(cacert),
+    // If `cacert` holds an intermediate authority, the handshake fails and the full CLI takes over.
+    trustsOnlyRoots: true,
+    ...(cert !== undefined && { cert: pemFile(cert) }),
+    ...(key !== undefined && { key: pemFile(key) }),
+  })
+  return dialer.connect(address, clock.wall())
+}

@@ -1,0 +1,45 @@
+// Runs a fast-path command: sends its request and prints a successful response. Error messages,
+// retries and hints are left to the full CLI.
+
+import type { Clock } from '../../platform/clock.js'
+import type { OutputStream } from '../../platform/descriptor-output.js'
+import type { FastPathResult } from '../framework/fast-path-result.js'
+import type { FastCommand } from './commands.js'
+import { callOnce } from './single-call.js'
+import type { FastPathEnvironment } from './target.js'
+
+export interface FastPathIo extends FastPathEnvironment {
+  readonly clock: Clock
+  /** Returns true if standard error is a terminal on which the full CLI would print hints. */
+  isInteractive(): boolean
+  openStdout(): OutputStream
+}
+
+/** If the command is not complete, the full CLI must run it, using `result` if there is one. */
+export type FastPathOutcome =
+  | { readonly isComplete: true }
+  | { readonly isComplete: false; readonly result: FastPathResult | undefined }
+
+/** Sends the request of `command` at most once, and prints the response if the call succeeds. */
+export async function runFastCommand(
+  command: FastCommand,
+  io: FastPathIo,
+): Promise<FastPathOutcome> {
+  const result = await callOnce(command.request, io.clock)
+  const isComplete =
+    result !== undefined && 'response' in result && (await print(command, result.response, io))
+  return isComplete ? { isComplete } : { isComplete, result }
+}
+
+/**
+ * Returns false if the response is malformed or standard output cannot be written. The full CLI
+ * then meets the same failure and reports it.
+ */
+async function print(command: FastCommand, response: Buffer, io: FastPathIo): Promise<boolean> {
+  const text = await command.format(response).catch(() => undefined)
+  if (text === undefined) return false
+  // On a terminal, the full CLI explains an empty result.
+  if (text.length === 0) return !io.isInteractive()
+  const error = await new Promise<unknown>((resolve) => io.openStdout().write(text, resolve))
+  return !error
+}

@@ -1,0 +1,286 @@
+// Makes one unary gRPC call on a connection of its own, with as little code as that takes.
+//
+// A read is sent as soon as the socket is connected, and is abandoned at any difficulty, because
+// the full CLI can repeat it. A write is sent only after the server's SETTINGS have shown that it
+// speaks HTTP/2. From then on the call is never abandoned: it ends with a response or an error.
+
+import type { Clock, Timer } from '../../platform/clock.js'
+import { apiVersion } from '../../protocol/etcd/version.js'
+import { addressText } from '../../protocol/grpc/address.js'
+import { type ClientSocket, dial } from '../../protocol/grpc/client/dial.js'
+import {
+  type FrameHead,
+  FrameSplitter,
+  preface,
+  uint32At,
+} from '../../protocol/grpc/h2/frame-splitter.js'
+import { FrameWriter } from '../../protocol/grpc/h2/frame-writer.js'
+import {
+  defaultWindowBytes,
+  errorCode,
+  flag,
+  frameType,
+  withoutPadding,
+} from '../../protocol/grpc/h2/frames.js'
+import { defaultTableBytes, firstHead } from '../../protocol/grpc/h2/literals.js'
+import {
+  callFields,
+  connectionFields,
+  encodeTimeout,
+  userAgentDefault,
+} from '../../protocol/grpc/header-fields.js'
+import type { SecureSocket } from '../../protocol/grpc/tls/secure-dial.js'
+import type { FastPathResult } from '../framework/fast-path-result.js'
+import type { CallFailure, CompletedStream } from './call-status.js'
+import type { Target } from './target.js'
+
+export interface SingleRequest extends Target {
+  readonly path: string
+  /** The encoded request message. It must fit into one HTTP/2 frame. */
+  readonly message: Buffer
+  /** A read may reach the server twice without harm. */
+  readonly isRead: boolean
+  readonly timeoutMs: number
+}
+
+/** After this time, a read or an unsent write is left to the full CLI, which can fail over. */
+const fallbackAfterMs = 300
+
+/** The server's timer for the deadline of a call may fire this much earlier than ours. */
+const deadlineToleranceMs = 500
+
+/** The ID of the first stream that a client opens. */
+const streamId = 1
+
+const noFlags = 0
+
+/** A gRPC message begins with a compression flag and a length of four bytes. */
+const messagePrefixBytes = 5
+
+/**
+ * Resolves to undefined if no write was sent, so that the full CLI may start from the beginning.
+ */
+export async function callOnce(
+  request: SingleRequest,
+  clock: Clock,
+): Promise<FastPathResult | undefined> {
+  const { address, tls, path, isRead } = request
+  let secure: SecureSocket | undefined
+  try {
+    if (tls !== undefined) secure = (await import('./dial-tls.js')).dialTls(address, tls, clock)
+  } catch {
+    return undefined // The full CLI reports what is wrong with the certificate files.
+  }
+  const end = await new Promise<CallEnd>(
+    (onEnd) => new SingleCall(request, { secure, clock, onEnd }),
+  )
+  if (end.kind === 'abandoned') return undefined
+  const response = end.kind === 'complete' ? singleMessage(end.body) : undefined
+  const isOk = end.kind === 'complete' && hasOkTrailers(end.headerBlocks)
+  if (isOk && response !== undefined) return { path, response }
+  const { callError, malformedResponse } = await import('./call-status.js')
+  const error = callError(end)
+  if (error !== undefined) return { path, error }
+  if (response !== undefined) return { path, response }
+  return isRead ? undefined : { path, error: malformedResponse }
+}
+
+type CallEnd = { readonly kind: 'abandoned' } | CompletedStream | CallFailure
+
+interface SingleCallDeps {
+  /** The TLS connection, if the target has one. */
+  readonly secure: SecureSocket | undefined
+  readonly clock: Clock
+  /** Is called exactly once. */
+  onEnd(end: CallEnd): void
+}
+
+class SingleCall {
+  readonly #request: SingleRequest
+  readonly #deps: SingleCallDeps
+  readonly #socket: ClientSocket
+  readonly #splitter: FrameSplitter
+  #timer: Timer
+  #state: 'connecting' | 'connected' | 'sent' | 'ended' = 'connecting'
+  /** Over TLS, the server's SETTINGS can arrive before its certificate has been verified. */
+  readonly #unverifiedChunks: Buffer[] = []
+  readonly #headerBlocks: Buffer[] = []
+  readonly #bodyChunks: Buffer[] = []
+  #bodyBytes = 0
+  #hasEndStream = false
+  #sentAtMs = 0
+
+  constructor(request: SingleRequest, deps: SingleCallDeps) {
+    this.#request = request
+    this.#deps = deps
+    this.#splitter = new FrameSplitter({
+      isGreeted: false,
+      onFrame: (head, bytes, from, end) => {
+        this.#onFrame(head, bytes.subarray(from, end))
+        return this.#state !== 'ended'
+      },
+    })
+    const { secure, clock } = deps
+    this.#timer = clock.after(fallbackAfterMs, () => this.#fail({ kind: 'timeout' }))
+    const socket = secure?.socket ?? dial(request.address)
+    this.#socket = socket
+    socket.setNoDelay(true)
+    socket.once(secure === undefined ? 'connect' : 'secureConnect', () => {
+      if (secure?.refusal(clock.wall()) === undefined) this.#onConnect()
+      else this.#end({ kind: 'abandoned' })
+    })
+    socket.on('data', (chunk) => this.#onData(chunk))
+    socket.on('error', (error) => this.#onLost(error.message))
+    socket.once('end', () => this.#onLost('closed by the server'))
+    socket.once('close', () => this.#onLost('closed by the server'))
+  }
+
+  #onConnect(): void {
+    if (this.#state !== 'connecting') return
+    this.#state = 'connected'
+    const frames = new FrameWriter()
+    frames.put(preface)
+    frames.head(frameType.settings, noFlags, 0, 0)
+    if (this.#request.isRead) this.#sendRequest(frames)
+    else this.#write(frames)
+    for (const chunk of this.#unverifiedChunks) this.#onData(chunk)
+  }
+
+  #sendRequest(frames: FrameWriter): void {
+    const { address, tls, path, message, isRead, timeoutMs } = this.#request
+    // With `hasleader`, a member that has no leader rejects a write before it proposes it.
+    const metadata = { 'client-api-version': apiVersion, ...(!isRead && { hasleader: 'true' }) }
+    const headers = firstHead([
+      ...connectionFields(address, tls ? 'https' : 'http'),
+      ...callFields({ path, timeout: encodeTimeout(timeoutMs), metadata }, userAgentDefault),
+    ])
+    frames.frame(frameType.headers, flag.endHeaders, streamId, headers)
+    frames.head(frameType.data, flag.endStream, streamId, messagePrefixBytes + message.length)
+    frames.messageHead(message.length)
+    frames.put(message)
+    this.#state = 'sent'
+    this.#sentAtMs = this.#deps.clock.now()
+    if (!isRead) {
+      this.#timer.cancel()
+      this.#timer = this.#deps.clock.after(timeoutMs, () => this.#fail({ kind: 'timeout' }))
+    }
+    this.#write(frames)
+  }
+
+  #write(frames: FrameWriter): void {
+    for (const chunk of frames.take()) this.#socket.write(chunk)
+  }
+
+  #onData(chunk: Buffer): void {
+    try {
+      if (this.#state === 'connecting') this.#unverifiedChunks.push(chunk)
+      else if (this.#state !== 'ended') this.#splitter.push(chunk)
+    } catch (error) {
+      this.#onLost(error instanceof Error ? error.message : String(error))
+    }
+  }
+
+  #onFrame({ type, flags, stream }: FrameHead, payload: Buffer): void {
+    if (this.#state === 'connected') this.#onFirstFrame(type, payload)
+    else if (stream === streamId) this.#onStreamFrame({ type, flags, stream }, payload)
+    else if (type === frameType.goaway && (uint32At(payload, 0) & 0x7fff_ffff) < streamId) {
+      // The server guarantees that it has not processed our stream (RFC 9113, section 6.8).
+      this.#end({ kind: 'abandoned' })
+    }
+  }
+
+  #onFirstFrame(type: number, payload: Buffer): void {
+    if (type !== frameType.settings || !allowsRequest(payload)) {
+      this.#end({ kind: 'abandoned' })
+      return
+    }
+    const frames = new FrameWriter()
+    frames.head(frameType.settings, flag.ack, 0, 0)
+    this.#sendRequest(frames)
+  }
+
+  #onStreamFrame({ type, flags }: FrameHead, payload: Buffer): void {
+    if (type === frameType.reset) {
+      const code = uint32At(payload, 0)
+      const isUnprocessed = code === errorCode.refusedStream && this.#headerBlocks.length === 0
+      if (isUnprocessed) this.#end({ kind: 'abandoned' })
+      else this.#fail({ kind: 'reset', code, isDeadlineNear: this.#isDeadlineNear() })
+      return
+    }
+    if (type === frameType.continuation) {
+      this.#headerBlocks.push(Buffer.concat([...this.#headerBlocks.splice(-1), payload]))
+    } else if (type === frameType.headers || type === frameType.data) {
+      const { from, end } = withoutPadding(flags, payload, 0, payload.length)
+      this.#hasEndStream = (flags & flag.endStream) !== 0
+      if (type === frameType.data) {
+        this.#bodyChunks.push(payload.subarray(from, end))
+        this.#bodyBytes += payload.length
+      } else {
+        const priorityBytes = (flags & flag.priority) === 0 ? 0 : 5
+        this.#headerBlocks.push(payload.subarray(from + priorityBytes, end))
+      }
+    } else return
+    if (this.#hasEndStream && (type === frameType.data || (flags & flag.endHeaders) !== 0)) {
+      const body = Buffer.concat(this.#bodyChunks)
+      this.#end({ kind: 'complete', headerBlocks: this.#headerBlocks, body })
+    } else if (this.#bodyBytes >= defaultWindowBytes) {
+      // This class sends no WINDOW_UPDATE. Only the response to a read can be so large.
+      this.#onLost('the response is too large')
+    }
+  }
+
+  #isDeadlineNear(): boolean {
+    const elapsedMs = this.#deps.clock.now() - this.#sentAtMs
+    return elapsedMs >= this.#request.timeoutMs - deadlineToleranceMs
+  }
+
+  #onLost(reason: string): void {
+    this.#fail({ kind: 'lost', peer: addressText(this.#request.address), reason })
+  }
+
+  /** Reports `failure` if a write may have been processed, and abandons the call otherwise. */
+  #fail(failure: CallFailure): void {
+    const mayHaveWritten = this.#state === 'sent' && !this.#request.isRead
+    this.#end(mayHaveWritten ? failure : { kind: 'abandoned' })
+  }
+
+  #end(end: CallEnd): void {
+    if (this.#state === 'ended') return
+    this.#state = 'ended'
+    this.#timer.cancel()
+    this.#socket.destroy()
+    this.#deps.onEnd(end)
+  }
+}
+
+const settingId = { headerTableSize: 1, maxConcurrentStreams: 3, initialWindowSize: 4 } as const
+
+/** Returns false if the server's SETTINGS restrict a default that the request relies on. */
+function allowsRequest(settings: Buffer): boolean {
+  for (let offset = 0; offset < settings.length; offset += 6) {
+    const id = uint32At(settings, offset) >>> 16
+    const value = uint32At(settings, offset + 2)
+    if (id === settingId.headerTableSize && value !== defaultTableBytes) return false
+    if (id === settingId.maxConcurrentStreams && value === 0) return false
+    if (id === settingId.initialWindowSize && value < defaultWindowBytes) return false
+  }
+  return true
+}
+
+/**
+ * Recognizes trailers that begin with `grpc-status: 0` as Go's servers and the bundled server
+ * encode it, so that a successful call does not have to load the HPACK decoder.
+ */
+function hasOkTrailers(headerBlocks: readonly Buffer[]): boolean {
+  const trailers = headerBlocks[1]?.toString('latin1') ?? ''
+  return (
+    trailers.startsWith('@\x88\x9a\xca\xc8\xb2\x124\xda\x8f\x010') ||
+    trailers.startsWith('@\x0bgrpc-status\x010')
+  )
+}
+
+/** Returns the message in `body` if the body consists of exactly one uncompressed message. */
+function singleMessage(body: Buffer): Buffer | undefined {
+  const isWhole = body[0] === 0 && uint32At(body, 1) === body.length - messagePrefixBytes
+  return isWhole ? body.subarray(messagePrefixBytes) : undefined
+}

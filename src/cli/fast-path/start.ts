@@ -1,0 +1,39 @@
+// The entry point of the fast path, which runs the simplest forms of `get`, `put`, `del` and
+// `member list` without loading the full CLI. Loading it takes longer than such a call does.
+//
+// The fast path is an optimization only. It completes the command, or it falls back to the full CLI
+// before it has sent a write, or it passes the result of its call to the full CLI to report.
+
+import { systemClock } from '../../platform/clock.js'
+import { ownOutput } from '../../platform/own-output.js'
+import { hasContexts } from '../framework/contexts/location.js'
+import type { FastPathResult } from '../framework/fast-path-result.js'
+import { isEtcd, programName } from '../framework/program.js'
+import { parseFastCommand } from './commands.js'
+import type { FastPathIo, FastPathOutcome } from './run.js'
+
+/** Runs the command line of this process on the fast path, or else calls `runFullCli`. */
+export async function startFastPath(runFullCli: (result?: FastPathResult) => void): Promise<void> {
+  const { argv, argv0, env } = process
+  const program = programName([argv[1], argv0])
+  if (program === 'etcdutl' || isEtcd(argv0)) return runFullCli()
+  const outcome = await tryFastPath(argv.slice(2), {
+    env,
+    hasContexts: () => program !== 'etcdctl' && hasContexts(env),
+    clock: systemClock,
+    isInteractive: () => program === 'tsctl' && process.stderr.isTTY === true,
+    openStdout: ownOutput,
+  })
+  if (outcome.isComplete) process.exit(0)
+  runFullCli(outcome.result)
+}
+
+/** Runs `args` if they are a fast-path command. The code for the call is loaded only then. */
+export async function tryFastPath(
+  args: readonly string[],
+  io: FastPathIo,
+): Promise<FastPathOutcome> {
+  const command = parseFastCommand(args, io)
+  if (command === undefined) return { isComplete: false, result: undefined }
+  return (await import('./run.js')).runFastCommand(command, io)
+}

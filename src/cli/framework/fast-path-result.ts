@@ -1,0 +1,37 @@
+// The fast path sends the request of a simple command before the full CLI is loaded. If it cannot
+// finish the command, usually because the server returned an error, the full CLI runs the command
+// and receives that result instead of sending the request again. Retries, error messages and exit
+// codes therefore have one implementation, and no write is sent twice.
+import type { Channel } from '../../protocol/grpc/client/channel.js'
+import { RpcError, type StatusCode } from '../../protocol/grpc/status.js'
+
+/** A gRPC status as plain data: the fast path is a separate bundle with its own `RpcError`. */
+export interface CallStatus {
+  readonly code: StatusCode
+  readonly details: string
+}
+
+/** The outcome of the call that the fast path made to the gRPC method `path`. */
+export type FastPathResult = { readonly path: string } & (
+  | { readonly response: Buffer }
+  | { readonly error: CallStatus }
+)
+
+/** Wraps `channel` so that its first call to `result.path` ends with `result` and is not sent. */
+export function withFastPathResult(channel: Channel, result: FastPathResult): Channel {
+  let isConsumed = false
+  return {
+    unary(path, request, options) {
+      if (isConsumed || path !== result.path) return channel.unary(path, request, options)
+      isConsumed = true
+      if ('response' in result) return Promise.resolve(result.response)
+      return Promise.reject(new RpcError(result.error.code, result.error.details))
+    },
+    stream: (path, options) => channel.stream(path, options),
+    get lastConnectError() {
+      return channel.lastConnectError
+    },
+    switchAddress: () => channel.switchAddress(),
+    close: () => channel.close(),
+  }
+}

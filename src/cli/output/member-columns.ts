@@ -1,0 +1,22 @@
+// member-columns.ts: the columns of members, as etcdctl has them.
+import type { Member } from '../../protocol/etcd/gen/rpc.js'
+import type { Column } from './column.js'
+import { hexId } from './numbers.js'
+
+export const memberColumns: readonly Column<Member>[] = [
+  { name: 'id', value: ({ ID }) => hexId(ID) },
+  // A member writes its name down when it starts for the first time.
+  { name: 'status', value: ({ name }) => (name === '' ? 'unstarted' : 'started') },
+  { name: 'name', value: ({ name }) => name },
+  urls('peerUrls', 'PEER ADDRS', ({ peerURLs }) => peerURLs),
+  urls('clientUrls', 'CLIENT ADDRS', ({ clientURLs }) => clientURLs),
+  { name: 'isLearner', value: ({ isLearner }) => isLearner },
+]
+
+function urls(
+  name: string,
+  title: string,
+  value: (member: Member) => readonly string[],
+): Column<Member> {
+  return { name, title, value, cell: (member) => value(member).join(',') }
+}

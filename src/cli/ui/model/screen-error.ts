@@ -1,0 +1,20 @@
+// screen-error.ts: why a screen gets no answer as things stand: a key that somebody has changed
+// meanwhile, a moment that is gone. The words are for the person in front of it.
+import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
+
+export class ScreenError extends Error {
+  override readonly name = 'ScreenError'
+
+  /** The cluster did not get to answer: the same question may have one in a moment. */
+  get isPassing(): boolean {
+    return this.cause !== undefined && !isRefusal(this.cause)
+  }
+}
+
+/** As gRPC calls what a user may not do, or what is wrong with their name or password. */
+const refusals: ReadonlySet<number> = new Set([3, 7, 16])
+
+const isRefusal = (error: unknown): boolean =>
+  error instanceof EtcdError
+    ? refusals.has(error.status)
+    : error instanceof Error && isRefusal(error.cause)

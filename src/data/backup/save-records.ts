@@ -1,0 +1,164 @@
+// save-records.ts: makes an ordinary snapshot file of records, wherever they are kept, and of the
+// settings of a database that goes with them: users, roles, the version of the cluster. etcd and
+// its tools take the file for one of their own.
+//
+// It is compacted as the cluster was: with all the history that a backup keeps, a file would be
+// larger than the quota of the cluster that is restored from it. Alarms are left out, for the new
+// cluster has room.
+import path from 'node:path'
+import type { Files } from '../../platform/files.js'
+import { readVarint64 } from '../../protocol/etcd/varint.js'
+import { fieldAt, pairTag } from '../../protocol/etcd/wire.js'
+import type { Database } from '../../storage/bbolt/reader.js'
+import { type BucketStream, createDatabase, type Item } from '../../storage/bbolt/writer.js'
+import {
+  bucketNames,
+  encodeLease,
+  encodeRevision,
+  leaseKey,
+  metaKey,
+} from '../../storage/schema.js'
+import { readDigest } from '../snapshot/digest.js'
+import { keyAt, type RecordBlock, revisionAt } from '../snapshot/history.js'
+import { KeyTable } from '../snapshot/key-table.js'
+import { type Records, ttlsIn } from '../snapshot/records.js'
+
+export interface SavedRecords {
+  records: Records
+  /** The last one that is wanted. */
+  revision: number
+  /** Older history is left out; -1: none is. */
+  compactRevision: number
+  /** Its other buckets are copied. */
+  settings: Database
+}
+
+/** Of leases that had gone before anybody could ask for it. */
+const ttlSecondsDefault = 60
+
+/** The file is there when all of it is on disk, and not before. */
+export async function saveRecords(
+  target: string,
+  saved: SavedRecords,
+  { files }: { files: Files },
+): Promise<void> {
+  const part = `${target}.part`
+  await files.remove(part)
+  try {
+    await createDatabase(part, bucketsOf(saved), { files })
+    const handle = await files.open(part, 'write')
+    try {
+      const { computed, contentBytes } = await readDigest(handle)
+      await handle.write([computed], contentBytes)
+      await handle.sync()
+    } finally {
+      await handle.close()
+    }
+    await files.rename(part, target)
+    await files.syncDir(path.dirname(target))
+  } catch (error) {
+    await files.remove(part)
+    throw error
+  }
+}
+
+function bucketsOf(saved: SavedRecords): BucketStream[] {
+  const { settings } = saved
+  const leases = new Set<bigint>()
+  const own: Readonly<Record<string, () => AsyncIterable<Iterable<Item>>>> = {
+    alarm: () => none(),
+    key: () => keptItems(saved, leases),
+    lease: () => leaseItems(saved, leases),
+    meta: () => metaItems(saved),
+  }
+  return bucketNames.map((name) => ({ name, batches: own[name]?.() ?? settings.leaves(name) }))
+}
+
+async function* none(): AsyncGenerator<Item[]> {}
+
+/** What a compaction leaves, up to the revision. Notes the leases of what it leaves. */
+async function* keptItems(saved: SavedRecords, leases: Set<bigint>): AsyncGenerator<Item[]> {
+  const { records, revision, compactRevision } = saved
+  const latest = await latestAt(records, Math.min(compactRevision, revision))
+  let ordinal = 0
+  for await (const block of records.blocks()) {
+    const items: Item[] = []
+    for (let at = 0; at < block.count; at++) {
+      const { main } = revisionAt(records, block, at)
+      if (main > revision) {
+        yield items
+        return
+      }
+      ordinal++
+      const key = keyAt(records, block, at)
+      const isKept =
+        main > compactRevision || latest.get(block.bytes, key.start, key.end) === ordinal
+      if (!isKept) continue
+      items.push(itemAt(block, at))
+      const lease = leaseOf(block, at)
+      if (lease !== 0n) leases.add(lease)
+    }
+    yield items
+  }
+}
+
+const itemAt = (block: RecordBlock, at: number): Item => ({
+  key: block.bytes.subarray(block.keyStart(at), block.valueStart(at)),
+  value: block.bytes.subarray(block.valueStart(at), block.valueEnd(at)),
+})
+
+const field = { tag: 0, from: 0, to: 0 }
+
+function leaseOf(block: RecordBlock, index: number): bigint {
+  const end = block.valueEnd(index)
+  for (let at = block.valueStart(index); at < end; at = field.to) {
+    fieldAt(block.bytes, at, end, field)
+    if (field.tag === pairTag.lease) return readVarint64(block.bytes, field.from, field.to)
+  }
+  return 0n
+}
+
+/** For each key, which record counted from 1 is its latest; 0 when that is a deletion. */
+async function latestAt(records: Records, revision: number): Promise<KeyTable<Uint32Array>> {
+  const latest = new KeyTable((length) => new Uint32Array(length))
+  if (revision < 0) return latest
+  let ordinal = 0
+  for await (const block of records.blocks()) {
+    for (let at = 0; at < block.count; at++) {
+      const { main, tombstone } = revisionAt(records, block, at)
+      if (main > revision) return latest
+      ordinal++
+      const key = keyAt(records, block, at)
+      latest.set(block.bytes, key.start, key.end, tombstone ? 0 : ordinal)
+    }
+  }
+  return latest
+}
+
+async function* leaseItems(
+  { records, settings }: SavedRecords,
+  leases: ReadonlySet<bigint>,
+): AsyncGenerator<Item[]> {
+  const ttls = await records.ttls()
+  // Those without keys that the database has may still be in use. If not, they run out.
+  const idle = [...(await ttlsIn(settings)).keys()]
+  const items = [...new Set([...leases, ...idle])].map((id) => {
+    const ttlSeconds = ttls.get(id) ?? ttlSecondsDefault
+    return { key: leaseKey(id), value: encodeLease({ id, ttlSeconds, remainingTtlSeconds: 0 }) }
+  })
+  yield items.sort((a, b) => Buffer.compare(a.key, b.key))
+}
+
+async function* metaItems({ settings, compactRevision }: SavedRecords): AsyncGenerator<Item[]> {
+  const items = new Map<string, Item>()
+  for await (const leaf of settings.leaves('meta')) {
+    for (const item of leaf) items.set(item.key.toString(), item)
+  }
+  if (compactRevision > 0) {
+    const value = encodeRevision(compactRevision, 0)
+    for (const key of [metaKey.scheduledCompactRevision, metaKey.finishedCompactRevision]) {
+      items.set(key.toString(), { key, value })
+    }
+  }
+  yield [...items.values()].sort((a, b) => Buffer.compare(a.key, b.key))
+}

@@ -1,0 +1,121 @@
+// settings.ts: how to reach a bucket, as the tools of AWS are told: variables first, then the
+// profile in ~/.aws/credentials and ~/.aws/config. No server is asked for credentials.
+//
+//     [profile backup]                 [backup] in the file credentials
+//     region = eu-west-1               aws_access_key_id = AKIA...
+//     endpoint_url = https://...       aws_secret_access_key = ...
+import path from 'node:path'
+import type { Clock } from '../../platform/clock.js'
+import type { Files } from '../../platform/files.js'
+import type { Random } from '../../platform/random.js'
+import { BucketError } from './errors.js'
+import type { BucketSettings } from './request.js'
+import type { Credentials } from './signature.js'
+
+interface Machine {
+  readonly env: Readonly<Record<string, string | undefined>>
+  readonly files: Pick<Files, 'readFile'>
+  readonly clock: Clock
+  readonly random: Random
+}
+
+export async function bucketSettings(machine: Machine): Promise<BucketSettings> {
+  const { env, clock, random } = machine
+  const fields = await profileOf(machine)
+  let known: Credentials | undefined
+  const found =
+    env.AWS_ENDPOINT_URL_S3 ||
+    env.AWS_ENDPOINT_URL ||
+    fields.get('s3.endpoint_url') ||
+    fields.get('endpoint_url')
+  return {
+    ...{ endpoint: found && checkedEndpoint(found), clock, random },
+    region: env.AWS_REGION || env.AWS_DEFAULT_REGION || fields.get('region') || 'us-east-1',
+    areRenewed: credentialsIn(env) === undefined,
+    // Read again each time: what is only good for an hour is written anew by another tool. Half
+    // written files have none for a moment.
+    credentials: async () => {
+      known = credentialsIn(env) ?? inProfile(await profileOf(machine)) ?? known
+      return known ?? missing(nameOf(machine))
+    },
+  }
+}
+
+function checkedEndpoint(endpoint: string): string {
+  const url = URL.canParse(endpoint) ? new URL(endpoint) : undefined
+  const isPlain = url?.search === '' && url.username === '' && url.password === ''
+  if (/^https?:$/.test(url?.protocol ?? '') && isPlain) return endpoint
+  const shown = endpoint.replace(/\/\/.*@/, '//…@')
+  const problem = `the endpoint of S3 is a URL such as https://s3.example.com, not ${shown}`
+  throw new BucketError(problem, { code: 'EINVAL' })
+}
+
+function credentialsIn(env: Machine['env']): Credentials | undefined {
+  const { AWS_ACCESS_KEY_ID: accessKeyId, AWS_SECRET_ACCESS_KEY: secretAccessKey } = env
+  if (!accessKeyId || !secretAccessKey) return undefined
+  return { accessKeyId, secretAccessKey, sessionToken: env.AWS_SESSION_TOKEN || undefined }
+}
+
+type Fields = ReadonlyMap<string, string>
+
+const nameOf = ({ env }: Machine): string => env.AWS_PROFILE || env.AWS_DEFAULT_PROFILE || 'default'
+
+function inProfile(fields: Fields): Credentials | undefined {
+  const accessKeyId = fields.get('aws_access_key_id')
+  const secretAccessKey = fields.get('aws_secret_access_key')
+  if (!accessKeyId || !secretAccessKey) return undefined
+  return { accessKeyId, secretAccessKey, sessionToken: fields.get('aws_session_token') }
+}
+
+function missing(name: string): never {
+  const profile = `the profile "${name}" has no access key`
+  const advice = 'set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_PROFILE'
+  throw new BucketError(`no credentials for S3: ${profile}; ${advice}`, { code: 'EACCES' })
+}
+
+/** Of both files; the one with the credentials is stronger. */
+async function profileOf(machine: Machine): Promise<Fields> {
+  const { env } = machine
+  const name = nameOf(machine)
+  const folder = path.join(env.HOME || env.USERPROFILE || '', '.aws')
+  const config = await textOf(env.AWS_CONFIG_FILE || path.join(folder, 'config'), machine)
+  const file = env.AWS_SHARED_CREDENTIALS_FILE || path.join(folder, 'credentials')
+  const credentials = await textOf(file, machine)
+  return new Map([
+    ...fieldsOf(config, (section) => section === name || section === `profile ${name}`),
+    ...fieldsOf(credentials, (section) => section === name),
+  ])
+}
+
+async function textOf(file: string, { files }: Machine): Promise<string> {
+  try {
+    return (await files.readFile(file)).toString()
+  } catch (error) {
+    if (/^(ENOENT|ENOTDIR)$/.test((error as NodeJS.ErrnoException).code ?? '')) return ''
+    throw error
+  }
+}
+
+/**
+ * The fields of one section. `s3 =` with nothing behind it has fields of its own on the next lines,
+ * further to the right: they are called `s3.endpoint_url` and the like.
+ */
+export function fieldsOf(text: string, isWanted: (section: string) => boolean): Fields {
+  const fields = new Map<string, string>()
+  let isInside = false
+  let parent = ''
+  for (const line of text.replace(/^\uFEFF/, '').split(/\r\n?|\n/)) {
+    const content = line.replace(/(^|\s)[#;].*$/, '').trimEnd()
+    const section = /^\s*\[([^\]]*)\]/.exec(content)?.[1]
+    if (section !== undefined) {
+      isInside = isWanted(section.replaceAll(/["']/g, '').trim().replaceAll(/\s+/g, ' '))
+      parent = ''
+    }
+    const [, blanks = '', key, value = ''] = /^(\s*)([^=\s]+)\s*=\s*(.*)$/.exec(content) ?? []
+    if (section !== undefined || key === undefined) continue
+    if (blanks === '') parent = ''
+    if (isInside) fields.set(`${parent}${key.toLowerCase()}`, value)
+    if (value === '') parent = `${key.toLowerCase()}.`
+  }
+  return fields
+}

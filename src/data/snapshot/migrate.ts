@@ -1,0 +1,94 @@
+// migrate.ts: the storage version of a member that does not run: which etcd may start on its
+// database. Since 3.6 the database says it; before, there was no such field, and having none stands
+// for 3.5. Between these versions nothing else changes.
+
+import { silentLog } from '../../platform/log.js'
+import { InternalRaftRequest } from '../../protocol/etcd/gen/raft_internal.js'
+import type { Database } from '../../storage/bbolt/reader.js'
+import type { Item } from '../../storage/bbolt/writer.js'
+import { decodeUint64, metaKey } from '../../storage/schema.js'
+import {
+  knownStorage,
+  parseVersion,
+  storageProblem,
+  storageVersion,
+  type Version,
+} from '../../storage/storage-version.js'
+import { decodeV2Request } from '../../storage/v2-request.js'
+import { readLog, walSnapshots } from '../../storage/wal/reader.js'
+import { SnapshotError } from './errors.js'
+import { rewrite, type StoppedMemberParts, withDatabase } from './stopped-member.js'
+
+export interface MigrateOptions {
+  target: Version
+  /** Sets the version also where the way to it is not known. */
+  force: boolean
+}
+
+/** The oldest minor version whose storage is known. */
+const minorMin = 5
+
+type Migration = 'none needed' | 'done' | 'forced'
+
+/** Throws SnapshotError with etcd's texts. */
+export async function migrateMember(
+  dataDir: string,
+  { target, force }: MigrateOptions,
+  parts: StoppedMemberParts,
+): Promise<Migration> {
+  return withDatabase(dataDir, parts, async (database) => {
+    const current = await currentVersion(database)
+    if (current.major === target.major && current.minor === target.minor) return 'none needed'
+    let migration: Migration = 'done'
+    try {
+      checkPlan(current, target)
+      if (target.minor < current.minor) await checkLog(dataDir, target, parts)
+    } catch (error) {
+      if (!force) throw error
+      migration = 'forced'
+    }
+    await rewrite(database, parts, { meta: (items) => withVersion(items, target) })
+    return migration
+  })
+}
+
+async function currentVersion(database: Database): Promise<Version> {
+  const noted = await storageVersion(database)
+  if (noted !== undefined) return noted
+  const term = await database.get('meta', metaKey.term)
+  if (term === undefined || !decodeUint64(term)) throw new SnapshotError('missing term information')
+  return { major: 3, minor: minorMin }
+}
+
+function checkPlan(current: Version, target: Version): void {
+  // The way up leads over the version behind the newest that is known.
+  const next = { ...target, minor: Math.min(target.minor, knownStorage.minor + 1) }
+  const problem = storageProblem(current) ?? storageProblem(next)
+  if (problem !== undefined) throw new SnapshotError(`cannot create migration plan: ${problem}`)
+}
+
+/** The older etcd must understand what it finds in the log behind the last snapshot. */
+async function checkLog(dataDir: string, target: Version, parts: StoppedMemberParts) {
+  const options = { files: parts.files, log: silentLog }
+  const walDir = `${dataDir}/member/wal`
+  const last = (await walSnapshots(walDir, options)).at(-1)
+  const { entries } = await readLog(walDir, last ?? { index: 0, term: 0 }, options)
+  for (const { Type, Data } of entries) {
+    if (Type !== 0 || Data === undefined || decodeV2Request(Data)) continue
+    const { downgrade_version_test: test } = InternalRaftRequest.decode(Data)
+    const version = parseVersion(test?.ver ?? '')
+    if (version === undefined || version.minor <= target.minor) continue
+    throw new SnapshotError(
+      'cannot downgrade storage, WAL contains newer entries, as the target version ' +
+        `(${target.major}.${target.minor}.0) is lower than the version (${test?.ver}) detected ` +
+        'from WAL logs',
+    )
+  }
+}
+
+function withVersion(meta: readonly Item[], { major, minor }: Version): Item[] {
+  const others = meta.filter(({ key }) => !metaKey.storageVersion.equals(key))
+  if (minor <= minorMin) return others
+  const field = { key: metaKey.storageVersion, value: Buffer.from(`${major}.${minor}.0`) }
+  return [...others, field].sort((a, b) => Buffer.compare(a.key, b.key))
+}

@@ -1,0 +1,253 @@
+// restore.ts: makes the data directory of a new member from a snapshot file. Run for every member
+// with the same snapshot and the same cluster text, it makes one new cluster with the old data and
+// nothing of the old membership.
+//
+//     DATA/member/snap/db                    rebuilt from the snapshot, compact
+//     DATA/member/snap/TERM-INDEX.snap       who the members are, for etcd 3.4 to 3.6
+//     DATA/member/wal/0-0.wal                one entry a member, all committed
+//
+// The digest is computed meanwhile, on another thread. Until it is known to be right, the new file
+// is no database. Whatever goes wrong, what was made is removed again.
+import path from 'node:path'
+import type { FileHandle, Files } from '../../platform/files.js'
+import { type Log, silentLog } from '../../platform/log.js'
+import { firstError, systemReason } from '../../platform/system-error.js'
+import { ConfState } from '../../protocol/etcd/gen/raft.js'
+import {
+  type Bootstrap,
+  clusterId,
+  firstEntries,
+  InitialClusterError,
+  initialMembers,
+} from '../../storage/initial-cluster.js'
+import { type MemberRecord, memberHex } from '../../storage/schema.js'
+import { writeSnapFile } from '../../storage/snap-file.js'
+import { createWal } from '../../storage/wal/writer.js'
+import { digestMismatch, hasDigest, readDigest } from './digest.js'
+import { SnapshotError } from './errors.js'
+import { rebuildDatabase } from './rebuild.js'
+import { together } from './together.js'
+import { unfitFile } from './unfit-file.js'
+
+export interface RestoreOptions extends Bootstrap {
+  /** Default NAME.etcd. */
+  dataDir?: string | undefined
+  /** Default DATA/member/wal. */
+  walDir?: string | undefined
+  /** For a file that was copied from a data directory and has no digest. */
+  skipHashCheck: boolean
+  /** Added to the last revision, so that the new cluster's are above all that clients have seen. */
+  bumpRevision: number
+  /** Goes with bumpRevision: everything up to the new revision reads as compacted. */
+  markCompacted: boolean
+}
+
+/** The values that flags have when they are not given. */
+export const restoreDefaults: RestoreOptions = {
+  name: 'default',
+  initialCluster: 'default=http://localhost:2380',
+  initialClusterToken: 'etcd-cluster',
+  initialAdvertisePeerUrls: 'http://localhost:2380',
+  skipHashCheck: false,
+  bumpRevision: 0,
+  markCompacted: false,
+}
+
+interface RestoreParts {
+  files: Files
+  /** Default: nothing is told. */
+  log?: Log
+  /** Bytes of the database read so far, and how many there are. */
+  progress?: (done: { readBytes: number; totalBytes: number }) => void
+  /** Gives up, removes what was made, and rejects with the signal's reason. */
+  signal?: AbortSignal
+}
+
+export interface RestoredMember {
+  dataDir: string
+  walDir: string
+  memberId: bigint
+  clusterId: bigint
+  members: readonly MemberRecord[]
+}
+
+/** The one check of flags that is an error of usage (exit code 128), or undefined. */
+export function bumpProblem(options: RestoreOptions): string | undefined {
+  const { bumpRevision, markCompacted } = options
+  const isComplete = bumpRevision > 0 === markCompacted
+  return isComplete ? undefined : '--mark-compacted required if --revision-bump > 0'
+}
+
+/** Restores one member. Throws SnapshotError, or CorruptionError for a damaged database. */
+export async function restoreSnapshot(
+  file: string,
+  options: RestoreOptions,
+  parts: RestoreParts,
+): Promise<RestoredMember> {
+  const problem = bumpProblem(options)
+  if (problem !== undefined) throw new SnapshotError(problem)
+  const members = checkedMembers(options)
+  const own = members.find(({ name }) => name === options.name)
+  if (own === undefined) throw new SnapshotError(`no member ${options.name}`)
+  const place = await freePlace(options, parts.files)
+  await using source = await openSource(file, parts.files)
+  await checkHasDigest(file, source, options)
+  const restored: RestoredMember = {
+    dataDir: place.dataDir,
+    walDir: place.walDir,
+    memberId: own.id,
+    clusterId: clusterId(members.map(({ id }) => id)),
+    members,
+  }
+  const { log = silentLog } = parts
+  log.info('restoring snapshot', logFields(file, place))
+  const sound = checkDigest(source, options, parts)
+  try {
+    await together(sound, write(file, restored, place, { ...options, sound }, parts))
+  } catch (thrown) {
+    const error = firstError(thrown)
+    await removeUnfinished(place, parts.files)
+    // It says of a damaged file what etcd's tools say, whichever page shows the damage first.
+    await sound
+    const isOfSystem = error instanceof Error && 'code' in error && typeof error.code === 'string'
+    if (!isOfSystem || error instanceof SnapshotError) throw error
+    const reason = systemReason('write', place.dataDir, error)
+    throw new SnapshotError(`could not restore ${file} (${reason})`, { cause: error })
+  }
+  for (const { id, peerUrls } of members) {
+    log.info('added member', {
+      'cluster-id': memberHex(restored.clusterId),
+      'added-peer-id': memberHex(id),
+      'added-peer-peer-urls': peerUrls,
+    })
+  }
+  log.info('restored snapshot', logFields(file, place))
+  return restored
+}
+
+interface RestorePaths {
+  readonly dataDir: string
+  readonly snapDir: string
+  readonly walDir: string
+  /** Empty, but it was there before and stays. */
+  readonly hadDataDir: boolean
+}
+
+function checkedMembers(options: RestoreOptions): MemberRecord[] {
+  try {
+    return initialMembers(options)
+  } catch (error) {
+    if (!(error instanceof InitialClusterError)) throw error
+    throw new SnapshotError(error.message, { cause: error })
+  }
+}
+
+async function freePlace(options: RestoreOptions, files: Files): Promise<RestorePaths> {
+  const dataDir = options.dataDir || `${options.name}.etcd`
+  const walDir = options.walDir || path.join(dataDir, 'member', 'wal')
+  const names = await namesIn(dataDir, files)
+  if (names !== undefined && names.length > 0) throw new SnapshotError(notFree(dataDir))
+  if (options.walDir && (await files.exists(walDir))) {
+    throw new SnapshotError(`wal-dir "${walDir}" exists`)
+  }
+  const snapDir = path.join(dataDir, 'member', 'snap')
+  return { dataDir, snapDir, walDir, hadDataDir: names !== undefined }
+}
+
+/** Public format: the fields of the log lines about a restore. */
+type RestoreLogJson = {
+  path: string
+  dataDir: string
+  snapDir: string
+  walDir: string
+  hadDataDir: boolean
+}
+
+const logFields = (file: string, paths: RestorePaths): RestoreLogJson => ({
+  path: file,
+  dataDir: paths.dataDir,
+  snapDir: paths.snapDir,
+  walDir: paths.walDir,
+  hadDataDir: paths.hadDataDir,
+})
+
+/** Undefined when there is no such directory. */
+async function namesIn(dir: string, files: Files): Promise<string[] | undefined> {
+  try {
+    return (await files.exists(dir)) ? await files.list(dir) : undefined
+  } catch (error) {
+    throw new SnapshotError(notFree(dir), { cause: error })
+  }
+}
+
+const notFree = (dataDir: string): string => `data-dir "${dataDir}" not empty or could not be read`
+
+async function checkHasDigest(
+  file: string,
+  source: FileHandle,
+  { skipHashCheck }: RestoreOptions,
+): Promise<void> {
+  if (skipHashCheck || hasDigest(await source.size())) return
+  const hint = await unfitFile(file, source)
+  throw new SnapshotError('snapshot missing hash but --skip-hash-check=false', { hint })
+}
+
+async function checkDigest(
+  source: FileHandle,
+  { skipHashCheck }: RestoreOptions,
+  { signal }: RestoreParts,
+): Promise<void> {
+  if (skipHashCheck) return
+  const { stored, computed } = await readDigest(source, { signal })
+  if (stored !== undefined && !stored.equals(computed)) {
+    throw new SnapshotError(digestMismatch(stored, computed))
+  }
+}
+
+async function openSource(file: string, files: Files): Promise<FileHandle> {
+  try {
+    return await files.open(file, 'read')
+  } catch (error) {
+    throw new SnapshotError(systemReason('open', file, error), { cause: error })
+  }
+}
+
+async function write(
+  file: string,
+  { memberId, clusterId: cluster, members }: RestoredMember,
+  { dataDir, snapDir, walDir }: RestorePaths,
+  { bumpRevision, sound }: RestoreOptions & { sound: Promise<void> },
+  { files, log = silentLog, progress, signal }: RestoreParts,
+): Promise<void> {
+  await files.makeDir(snapDir)
+  const raft = { index: members.length, term: 1 }
+  const rebuilt = { members, raft, bumpRevision, sound, progress, signal }
+  await rebuildDatabase(file, path.join(snapDir, 'db'), rebuilt, files)
+  const wal = await createWal(walDir, { nodeId: memberId, clusterId: cluster }, { files, log })
+  try {
+    const [first] = members
+    const vote = first?.id ?? memberId
+    await wal.save({ term: raft.term, vote, commit: raft.index }, firstEntries(members), true)
+    const confState = votersOnly(members)
+    const tree = { members: members.map(withoutName), removed: [] }
+    await writeSnapFile(snapDir, { ...raft, confState, tree }, { files })
+    await wal.saveSnapshot({ ...raft, confState })
+  } finally {
+    await wal.close()
+  }
+  const dirs = [snapDir, walDir, path.dirname(walDir), path.join(dataDir, 'member'), dataDir]
+  for (const dir of [...dirs, path.dirname(path.resolve(dataDir))]) await files.syncDir(dir)
+}
+
+const votersOnly = (members: readonly MemberRecord[]): ConfState =>
+  ConfState.fromPartial({ voters: members.map(({ id }) => id) })
+
+/** A member publishes its name itself, when it starts. */
+const withoutName = ({ id, peerUrls, isLearner }: MemberRecord) => ({ id, peerUrls, isLearner })
+
+async function removeUnfinished(place: RestorePaths, files: Files): Promise<void> {
+  const { dataDir, walDir, hadDataDir } = place
+  await files.remove(hadDataDir ? path.join(dataDir, 'member') : dataDir)
+  // Nothing was there before, or freePlace() would have refused.
+  await files.remove(walDir)
+}

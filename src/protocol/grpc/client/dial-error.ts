@@ -1,0 +1,125 @@
+// dial-error.ts: why an address could not be reached: a name for programs, and words for a person.
+// The most common mistakes (nothing listens there, TLS where there is none, none where there is)
+// look alike in what the libraries throw; the original stays as the cause.
+import { type Address, addressText } from '../address.js'
+import { ConnectionFault } from '../h2/frames.js'
+import { type TlsAlert, tlsAlert } from '../tls/tls-alert.js'
+
+/** What went wrong, as far as this end can tell. */
+export type DialFault =
+  | 'refused'
+  | 'noSocket'
+  | 'noSuchHost'
+  | 'noNameServer'
+  | 'noAnswer'
+  | 'noRoute'
+  | 'forbidden'
+  // It connects, and says nothing, or says what is no HTTP/2, or no TLS.
+  | 'silent'
+  | 'hungUp'
+  | 'noHttp2'
+  | 'noTls'
+  | 'noHttp2OverTls'
+  // The server's certificate.
+  | 'unknownAuthority'
+  | 'expired'
+  | 'notYetValid'
+  | 'wrongPurpose'
+  | 'wrongName'
+  // The client's.
+  | 'certificateMissing'
+  | 'certificateRefused'
+  | 'tlsFailed'
+  | 'other'
+
+export class DialError extends Error {
+  override readonly name = 'DialError'
+  readonly address: Address
+  readonly usesTls: boolean
+  readonly fault: DialFault
+  /** Without the address. */
+  readonly reason: string
+
+  constructor(
+    address: Address,
+    { fault, reason, usesTls }: { fault: DialFault; reason: string; usesTls: boolean },
+    options?: ErrorOptions,
+  ) {
+    super(`${addressText(address)}: ${reason}`, options)
+    this.address = address
+    this.usesTls = usesTls
+    this.fault = fault
+    this.reason = reason
+  }
+}
+
+export function dialError(address: Address, error: unknown, usesTls: boolean): DialError {
+  if (error instanceof DialError) return error
+  const [fault, reason] = faultOf(error, usesTls)
+  return new DialError(address, { fault, reason, usesTls }, { cause: error })
+}
+
+type Named = readonly [DialFault, reason: string]
+
+function faultOf(error: unknown, usesTls: boolean): Named {
+  const hint = usesTls ? '' : ' (does it expect TLS?)'
+  if (!(error instanceof Error)) return ['hungUp', `closed the connection at once${hint}`]
+  const code = 'code' in error ? String(error.code) : ''
+  const alert = tlsAlert({ code })
+  const known = alert === undefined ? faults[code] : alertFaults[alert]
+  if (known !== undefined) return known
+  if (code === 'ECONNRESET' || code === 'EPIPE') return ['hungUp', `connection reset${hint}`]
+  if (error instanceof ConnectionFault) return ['noHttp2', `does not speak HTTP/2${hint}`]
+  if (code === wrongNameCode) return ['wrongName', error.message]
+  if (code === 'EPROTO' || code.startsWith('ERR_SSL_')) {
+    return ['tlsFailed', `TLS failed: ${sslReason(error)}`]
+  }
+  return ['other', error.message === '' ? code || 'unknown error' : error.message]
+}
+
+/** Node's, which ours have, too: see server-certificate.ts. */
+const wrongNameCode = 'ERR_TLS_CERT_ALTNAME_INVALID'
+
+/** Go's words, by which people search. */
+const unknownAuthority: Named = ['unknownAuthority', 'certificate signed by unknown authority']
+const noTls: Named = ['noTls', 'does not speak TLS']
+const certificateRefused: Named = ['certificateRefused', 'refuses the client certificate']
+
+const faults: Readonly<Record<string, Named>> = {
+  ECONNREFUSED: ['refused', 'connection refused'],
+  ENOENT: ['noSocket', 'no such socket'],
+  ENOTFOUND: ['noSuchHost', 'no such host'],
+  EAI_AGAIN: ['noNameServer', 'the name cannot be resolved now'],
+  ETIMEDOUT: ['noAnswer', 'connection timed out'],
+  EHOSTUNREACH: ['noRoute', 'no route to host'],
+  ENETUNREACH: ['noRoute', 'network is unreachable'],
+  EACCES: ['forbidden', 'permission denied'],
+  UNABLE_TO_GET_ISSUER_CERT: unknownAuthority,
+  UNABLE_TO_GET_ISSUER_CERT_LOCALLY: unknownAuthority,
+  UNABLE_TO_VERIFY_LEAF_SIGNATURE: unknownAuthority,
+  DEPTH_ZERO_SELF_SIGNED_CERT: unknownAuthority,
+  SELF_SIGNED_CERT_IN_CHAIN: unknownAuthority,
+  CERT_HAS_EXPIRED: ['expired', 'certificate has expired'],
+  CERT_NOT_YET_VALID: ['notYetValid', 'certificate is not yet valid'],
+  INVALID_PURPOSE: ['wrongPurpose', 'certificate specifies an incompatible key usage'],
+  INVALID_CA: ['unknownAuthority', 'certificate signed by one that is no authority'],
+  ERR_SSL_WRONG_VERSION_NUMBER: noTls,
+  ERR_SSL_PACKET_LENGTH_TOO_LONG: noTls,
+}
+
+const alertFaults: Readonly<Partial<Record<TlsAlert, Named>>> = {
+  NO_APPLICATION_PROTOCOL: ['noHttp2OverTls', 'does not speak HTTP/2 over TLS'],
+  CERTIFICATE_REQUIRED: ['certificateMissing', 'asks for a client certificate'],
+  BAD_CERTIFICATE: certificateRefused,
+  UNSUPPORTED_CERTIFICATE: certificateRefused,
+  CERTIFICATE_EXPIRED: certificateRefused,
+  CERTIFICATE_REVOKED: certificateRefused,
+  CERTIFICATE_UNKNOWN: certificateRefused,
+  UNKNOWN_CA: certificateRefused,
+}
+
+/** OpenSSL's own words stand between colons in the message of the error. */
+function sslReason(error: Error): string {
+  if ('reason' in error && typeof error.reason === 'string') return error.reason
+  return error.message.split(':')[5] ?? error.message
+}

@@ -1,0 +1,33 @@
+// dial.ts: opens the socket of a client's connection where there is no TLS. The single executable
+// has dial-bun.ts in the place of this file (packaging/binary.mjs).
+import net, { type LookupFunction } from 'node:net'
+import type { Address } from '../address.js'
+import { type Lending, lendingSocket } from './read-buffer.js'
+
+/** What a client's connection needs of a socket: a part of Node's. */
+export interface ClientSocket extends Partial<Lending> {
+  readonly destroyed: boolean
+  readonly bytesRead: number
+  readonly writableLength: number
+  readonly writableHighWaterMark: number
+  on(event: 'data', listener: (piece: Buffer) => void): unknown
+  on(event: 'error', listener: (error: Error) => void): unknown
+  on(event: 'drain' | 'close', listener: () => void): unknown
+  once(event: 'connect' | 'secureConnect' | 'end' | 'close', listener: () => void): unknown
+  setNoDelay(isOn: boolean): unknown
+  write(piece: Buffer): unknown
+  cork(): void
+  uncork(): void
+  pause(): unknown
+  resume(): unknown
+  end(): unknown
+  destroy(): unknown
+}
+
+export function dial(address: Address, lookup?: LookupFunction): ClientSocket {
+  return lendingSocket((onread) => {
+    if ('path' in address) return net.connect({ path: address.path, onread })
+    const { host, port } = address
+    return net.connect({ host, port, onread, ...(lookup !== undefined && { lookup }) })
+  })
+}

@@ -1,0 +1,36 @@
+// client.ts: the package's entry tsctl/client: a client of etcd for programs.
+
+export type {
+  Connection,
+  ConnectOptions,
+  TlsSettings,
+  Watch,
+  WatchCreate,
+} from '../../connection/connection.js'
+export { ConnectionError, type ConnectionErrorCode } from '../../connection/errors.js'
+export { EtcdError, type EtcdErrorCode } from '../../protocol/etcd/rpc-errors.js'
+export type { Cache, CacheSettings } from './cache.js'
+export type { CallReport } from './call-report.js'
+export type { Change, Changes, WatchSettings } from './changes.js'
+export { type ClientOptions, connect } from './connect.js'
+export type { Duration } from './duration.js'
+export type { Data, Entry } from './entry.js'
+export { TimeoutError } from './errors.js'
+export { Etcd, type EtcdOptions, type GetJsonSettings } from './etcd.js'
+export type { CacheChange } from './followers.js'
+export type { Lease } from './lease.js'
+export type { Answer, CallSettings } from './link.js'
+export type { Leadership, Lock, LockSettings, TryLockSettings } from './lock.js'
+export { type StandardSchema, ValueError } from './parsed.js'
+export type { GetSettings, Keys, ListSettings } from './reading.js'
+export type { RegisterSettings, Registration } from './registration.js'
+export type { Transacting } from './transact.js'
+export type {
+  ComparedBy,
+  ComparedField,
+  OperationResult,
+  Operations,
+  Transaction,
+  TransactionResult,
+} from './transaction.js'
+export type { DeleteSettings, PutSettings, RetrySettings } from './writing.js'

@@ -1,0 +1,69 @@
+// describe.ts: the one textual form of everything in raft, for traces, script
+// goldens and the simulator.
+//
+//     1->2 MsgApp term=2 log=1/4 commit=4 [2/5 "put"]
+//
+// `log=1/4` is a position: term 1, index 4. An entry is position and data: text,
+// else hexadecimal, an empty one ∅. Ids are hexadecimal, as in all of etcd.
+import * as raft from '../../protocol/etcd/gen/raft.js'
+
+/** Longer data is cut, so that a line stays a line. */
+const dataBytesMax = 48
+
+const nameOf = (names: Readonly<Record<string, number>>): ((value: number) => string) => {
+  const byValue = new Map(Object.entries(names).map(([name, value]) => [value, name]))
+  return (value) => byValue.get(value) ?? `?${value}`
+}
+
+const messageTypeName = nameOf(raft.MessageType)
+const changeTypeName = nameOf(raft.ConfChangeType)
+
+export const describeId = (id: bigint): string => id.toString(16)
+
+const describeIds = (ids: readonly bigint[]): string => `(${ids.map(describeId).join(' ')})`
+
+export function describeData(data: Uint8Array | undefined): string {
+  if (data === undefined || data.length === 0) return '∅'
+  const start = Buffer.from(data).subarray(0, dataBytesMax)
+  const text = start.toString('latin1')
+  const shown = /^[\x20-\x7e]*$/.test(text) ? JSON.stringify(text) : `0x${start.toString('hex')}`
+  return data.length > dataBytesMax ? `${shown}+${data.length - dataBytesMax}` : shown
+}
+
+export function describeEntry(entry: raft.Entry): string {
+  const at = `${entry.Term}/${entry.Index}`
+  if (entry.Type === raft.EntryType.EntryNormal) return `${at} ${describeData(entry.Data)}`
+  if (entry.Type !== raft.EntryType.EntryConfChange) return `${at} ConfChangeV2`
+  return `${at} ${describeConfChange(raft.ConfChange.decode(entry.Data ?? Buffer.alloc(0)))}`
+}
+
+const describeConfChange = (change: raft.ConfChange): string =>
+  `${changeTypeName(change.type)} ${describeId(change.node_id)}`
+
+export const describeConfState = ({ voters, learners }: raft.ConfState): string =>
+  `voters=${describeIds(voters)}${learners.length > 0 ? ` learners=${describeIds(learners)}` : ''}`
+
+export function describeSnapshot({ metadata }: raft.Snapshot): string {
+  if (metadata === undefined) return 'snapshot without metadata'
+  const state = metadata.conf_state ? ` ${describeConfState(metadata.conf_state)}` : ''
+  return `snapshot ${metadata.term}/${metadata.index}${state}`
+}
+
+export const describeHardState = ({ term, vote, commit }: raft.HardState): string =>
+  `term=${term}${vote === 0n ? '' : ` vote=${describeId(vote)}`} commit=${commit}`
+
+export function describeMessage(message: raft.Message): string {
+  const { term, logTerm, index, commit, entries, snapshot, context } = message
+  const parts = [
+    `${describeId(message.from)}->${describeId(message.to)} ${messageTypeName(message.type)}`,
+  ]
+  if (term > 0) parts.push(`term=${term}`)
+  if (logTerm > 0 || index > 0) parts.push(`log=${logTerm}/${index}`)
+  if (message.reject) parts.push('reject')
+  if (message.rejectHint > 0) parts.push(`hint=${message.rejectHint}`)
+  if (commit > 0) parts.push(`commit=${commit}`)
+  if (context && context.length > 0) parts.push(`context=${describeData(context)}`)
+  if (entries.length > 0) parts.push(`[${entries.map(describeEntry).join(', ')}]`)
+  if (snapshot?.metadata && snapshot.metadata.index > 0) parts.push(describeSnapshot(snapshot))
+  return parts.join(' ')
+}

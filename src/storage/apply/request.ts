@@ -1,0 +1,149 @@
+// request.ts: what a request that comes out of the log does to keys, leases, users and alarms.
+// Deterministic: the same requests give the same state on every member, whatever its clock, and for
+// whoever reads the log of a stopped one. What is refused changes nothing.
+import type {
+  InternalRaftRequest,
+  LeaseCheckpointRequest,
+} from '../../protocol/etcd/gen/raft_internal.js'
+import * as rpc from '../../protocol/etcd/gen/rpc.js'
+import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
+import type { Identity } from '../auth/token.js'
+import type { WriteTxn } from '../mvcc/store.js'
+import type { AlarmRecord } from '../schema.js'
+import type { Alarms } from './alarm.js'
+import { type AuthOutcome, applyAuth } from './auth.js'
+import { checkLogged } from './permission.js'
+import type { AppliedState } from './state.js'
+import {
+  checkPath,
+  checkPut,
+  choosePath,
+  deleteOp,
+  executePath,
+  type OpResult,
+  putOp,
+  type TxnResult,
+} from './txn.js'
+
+/** `revision`: of the store, afterwards. */
+export type Applied =
+  | { kind: 'operation'; revision: number; result: OpResult }
+  | { kind: 'txn'; revision: number; result: TxnResult }
+  | { kind: 'compaction'; revision: number }
+  | { kind: 'leaseGrant'; revision: number; id: bigint; ttlSeconds: number }
+  | { kind: 'alarm'; revision: number; alarms: AlarmRecord[] }
+  | (AuthOutcome & { revision: number })
+
+/**
+ * Undefined: it is about something else. `index` is that of the entry. As in etcd, alarms refuse
+ * first: CORRUPT, then NOSPACE; then permissions, then the store.
+ * @throws EtcdError
+ */
+export function applyRequest(
+  state: AppliedState,
+  request: InternalRaftRequest,
+  index: number,
+): Applied | undefined {
+  const who = proposerOf(request)
+  checkAlarms(state.alarms, request)
+  checkLogged(state, request, who)
+  const { put, delete_range, txn, compaction } = request
+  if (put) return applyPut(state, put)
+  if (delete_range) return write(state, (open) => deleteOp(open, delete_range))
+  if (txn) return applyTxn(state, txn)
+  if (compaction) {
+    state.store.compact(Number(compaction.revision))
+    return { kind: 'compaction', revision: state.store.revision }
+  }
+  if (request.lease_grant) return grant(state, request.lease_grant)
+  if (request.lease_revoke) {
+    // All keys of the lease go in one transaction, in key order: one revision.
+    state.lessor.revoke(BigInt(request.lease_revoke.ID))
+    return done(state)
+  }
+  if (request.alarm) return applyAlarm(state, request.alarm)
+  if (request.lease_checkpoint) return checkpointLeases(state, request.lease_checkpoint)
+  const outcome = applyAuth(state.auth, request, { who, index })
+  return outcome && { ...outcome, revision: state.store.revision }
+}
+
+const done = ({ store }: AppliedState): Applied => ({ kind: 'done', revision: store.revision })
+
+function applyPut(state: AppliedState, request: rpc.PutRequest): Applied {
+  checkPut(state.store, request, state.lessor)
+  return write(state, (txn) => putOp(txn, request))
+}
+
+function write(state: AppliedState, operation: (txn: WriteTxn) => OpResult): Applied {
+  const txn = state.store.begin()
+  const result = operation(txn)
+  end(state, txn)
+  return { kind: 'operation', revision: state.store.revision, result }
+}
+
+function applyTxn(state: AppliedState, request: rpc.TxnRequest): Applied {
+  const { store, lessor } = state
+  const path = choosePath(store, request)
+  checkPath(store, request, path, lessor)
+  const txn = store.begin()
+  const result = executePath(txn, request, path)
+  end(state, txn)
+  return { kind: 'txn', revision: store.revision, result }
+}
+
+/** A key belongs to the lease of its latest put. Without leases there is nothing to tell. */
+function end({ lessor }: AppliedState, txn: WriteTxn): void {
+  const changes = txn.end()
+  if (lessor.size === 0) return
+  for (const { key, lease, tombstone } of changes) lessor.attach(tombstone ? 0n : lease, key)
+}
+
+function grant({ store, lessor }: AppliedState, request: rpc.LeaseGrantRequest): Applied {
+  const id = BigInt(request.ID)
+  const { ttlSeconds } = lessor.grant(id, Number(request.TTL))
+  return { kind: 'leaseGrant', revision: store.revision, id, ttlSeconds }
+}
+
+/** As etcd: those before one that is gone are taken. */
+function checkpointLeases(state: AppliedState, { checkpoints }: LeaseCheckpointRequest): Applied {
+  for (const { ID, remaining_TTL } of checkpoints) {
+    state.lessor.checkpoint({ id: BigInt(ID), remainingTtlSeconds: Number(remaining_TTL) })
+  }
+  return done(state)
+}
+
+function applyAlarm({ alarms, store }: AppliedState, request: rpc.AlarmRequest): Applied {
+  const alarm = { memberId: BigInt(request.memberID), alarm: request.alarm }
+  const changed =
+    request.action === rpc.AlarmRequest_AlarmAction.GET
+      ? alarms.list(request.alarm)
+      : request.action === rpc.AlarmRequest_AlarmAction.ACTIVATE
+        ? alarms.activate(alarm)
+        : alarms.deactivate(alarm)
+  return { kind: 'alarm', revision: store.revision, alarms: changed }
+}
+
+function checkAlarms(alarms: Alarms, request: InternalRaftRequest): void {
+  const { put, delete_range, txn, compaction, lease_grant, lease_revoke } = request
+  if (alarms.isActive(rpc.AlarmType.CORRUPT)) {
+    if (put || delete_range || txn || compaction || lease_grant || lease_revoke) {
+      throw new EtcdError('corrupt')
+    }
+  }
+  if (alarms.isActive(rpc.AlarmType.NOSPACE)) {
+    if (put || lease_grant || (txn && hasPut(txn))) throw new EtcdError('noSpace')
+  }
+}
+
+/** Undefined: whoever it was had not logged in. */
+function proposerOf({ header }: InternalRaftRequest): Identity | undefined {
+  const revision = Number(header?.auth_revision ?? 0)
+  return revision === 0 ? undefined : { user: header?.username ?? '', revision }
+}
+
+function hasPut(request: rpc.TxnRequest): boolean {
+  return [...request.success, ...request.failure].some(
+    (op) =>
+      op.request_put !== undefined || (op.request_txn !== undefined && hasPut(op.request_txn)),
+  )
+}

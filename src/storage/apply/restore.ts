@@ -1,0 +1,57 @@
+// restore.ts: the users, leases and alarms that a database has, put in the place of those that are
+// there. Keys may be millions: whoever restores them knows which ones are needed.
+import type { Database } from '../bbolt/reader.js'
+import { CorruptionError } from '../errors.js'
+import * as schema from '../schema.js'
+import type { AppliedState } from './state.js'
+
+/** @throws CorruptionError naming the item that does not decode */
+export async function restoreAllButKeys(
+  database: Database,
+  { auth, lessor, alarms }: AppliedState,
+): Promise<void> {
+  const enabled = await database.get('auth', schema.authKey.enabled)
+  const revision = await database.get('auth', schema.authKey.revision)
+  // What is decoded shares bytes with what it was decoded from, and the reader uses those again.
+  auth.restore({
+    enabled: enabled && schema.decodeFlag(enabled),
+    revision: revision === undefined ? 0 : (schema.decodeUint64(revision) ?? 0),
+    users: await collect(database, 'authUsers', ({ value }) =>
+      schema.decodeUser(Buffer.from(value)),
+    ),
+    roles: await collect(database, 'authRoles', ({ value }) =>
+      schema.decodeRole(Buffer.from(value)),
+    ),
+  })
+  lessor.restore(await collect(database, 'lease', ({ value }) => schema.decodeLease(value)))
+  alarms.restore(await collect(database, 'alarm', ({ key }) => schema.decodeAlarm(key)))
+}
+
+/** To be called when keys have been restored. */
+export function attachKeys({ store, lessor }: Pick<AppliedState, 'store' | 'lessor'>): void {
+  for (const { key, lease } of store.leasedKeys()) lessor.attach(lease, key)
+}
+
+/** Everything of a small bucket. @throws CorruptionError naming the item that does not decode */
+export async function collect<T>(
+  database: Database,
+  bucket: schema.BucketName,
+  decode: (item: { key: Buffer; value: Buffer }) => T | undefined,
+): Promise<T[]> {
+  const all: T[] = []
+  for await (const leaf of database.leaves(bucket)) {
+    for (let index = 0; index < leaf.count; index++) {
+      const item = decode({ key: leaf.key(index), value: leaf.value(index) })
+      if (item === undefined) {
+        throw new CorruptionError('db', {
+          file: database.file,
+          offset: leaf.offset(index),
+          expected: `an item of bucket ${bucket}`,
+          found: 'something else',
+        })
+      }
+      all.push(item)
+    }
+  }
+  return all
+}

@@ -1,0 +1,84 @@
+// range-order.ts: what a RangeRequest asks for beside the interval: filters by revision, order and
+// limit. The order of steps is etcd's, and locks and elections depend on it: fetch, filter, sort,
+// cut to the limit.
+import type { RangeRequest } from '../../protocol/etcd/gen/rpc.js'
+import {
+  RangeRequest_SortOrder as Order,
+  RangeRequest_SortTarget as Target,
+} from '../../protocol/etcd/gen/rpc.js'
+
+/** What pairs are filtered and sorted by. */
+export interface Orderable {
+  readonly key: Buffer
+  readonly value: Buffer
+  /** Of the last change. */
+  readonly main: number
+  readonly createRevision: number
+  readonly version: number
+}
+
+/** How many of the lowest keys the request looks at; 0: all. */
+export function fetchLimit(request: RangeRequest): number {
+  const limit = limitOf(request)
+  const isSorted = request.sort_order !== Order.NONE && !isKeyAscending(request)
+  // One more than asked tells whether there is more. A filter or an order needs the whole range.
+  return limit > 0 && !isSorted && revisionFilter(request) === undefined ? limit + 1 : 0
+}
+
+/** `items` are in key order, fetchLimit() of them. */
+export function selected<T extends Orderable>(
+  items: T[],
+  request: RangeRequest,
+): { items: T[]; more: boolean } {
+  const limit = limitOf(request)
+  const filter = revisionFilter(request)
+  const kept = filter === undefined ? items : items.filter(filter)
+  const sorted = inOrder(kept, request)
+  const more = limit > 0 && sorted.length > limit
+  return { items: more ? sorted.slice(0, limit) : sorted, more }
+}
+
+/** 0: no limit. */
+export const limitOf = ({ limit }: RangeRequest): number =>
+  limit === '0' ? 0 : Math.max(Number(limit), 0)
+
+function isKeyAscending(request: RangeRequest): boolean {
+  return request.sort_order === Order.ASCEND && request.sort_target === Target.KEY
+}
+
+/** Undefined: every pair passes. */
+export function revisionFilter(
+  request: RangeRequest,
+): ((item: Pick<Orderable, 'main' | 'createRevision'>) => boolean) | undefined {
+  const { min_mod_revision, max_mod_revision, min_create_revision, max_create_revision } = request
+  if (min_mod_revision === '0' && max_mod_revision === '0') {
+    if (min_create_revision === '0' && max_create_revision === '0') return undefined
+  }
+  const [minMod, maxMod] = [Number(min_mod_revision), Number(max_mod_revision)]
+  const [minCreate, maxCreate] = [Number(min_create_revision), Number(max_create_revision)]
+  return (item) =>
+    (maxMod === 0 || item.main <= maxMod) &&
+    (minMod === 0 || item.main >= minMod) &&
+    (maxCreate === 0 || item.createRevision <= maxCreate) &&
+    (minCreate === 0 || item.createRevision >= minCreate)
+}
+
+const comparisons: Record<Target, (a: Orderable, b: Orderable) => number> = {
+  [Target.KEY]: (a, b) => Buffer.compare(a.key, b.key),
+  [Target.VERSION]: (a, b) => a.version - b.version,
+  [Target.CREATE]: (a, b) => a.createRevision - b.createRevision,
+  [Target.MOD]: (a, b) => a.main - b.main,
+  [Target.VALUE]: (a, b) => Buffer.compare(a.value, b.value),
+}
+
+export function isInKeyOrder({ sort_target: target, sort_order: order }: RangeRequest): boolean {
+  return target === Target.KEY && order !== Order.DESCEND
+}
+
+/** Without an order, a target other than the key still sorts, ascending, as in etcd. */
+function inOrder<T extends Orderable>(items: T[], request: RangeRequest): T[] {
+  if (isInKeyOrder(request)) return items
+  const compare = comparisons[request.sort_target]
+  const sign = request.sort_order === Order.DESCEND ? -1 : 1
+  return items.toSorted((a, b) => sign * compare(a, b))
+}

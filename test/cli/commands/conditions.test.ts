@@ -1,0 +1,53 @@
+// Commands that depend on what is there: txn --if, wait, compaction --keep.
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import { type Embedded, startEmbedded } from '../../support/embedded.js'
+import { liveTsctl } from '../framework/live-tsctl.js'
+import { lastLine, run } from '../framework/run.js'
+
+let server: Embedded
+beforeAll(async () => {
+  server = await startEmbedded({ storage: 'memory' })
+})
+afterAll(() => server[Symbol.asyncDispose]())
+
+const tsctl = liveTsctl(() => server)
+
+test('txn with flags reads no input, and 7 says that a comparison failed', async () => {
+  const absent = ['txn', '--if', 'create("t") = "0"', '--then', 'put t 1', '--then', 'put u 2']
+  expect(await tsctl(...absent)).toBe('0 | SUCCESS\n\nOK\n\nOK')
+  expect(await tsctl(...absent)).toBe('7 | FAILURE')
+  expect(await tsctl(...absent, '--else', 'get t')).toBe('0 | FAILURE\n\nt\n1')
+  expect(await tsctl('txn', '--if', 'create("t") = "0"')).toMatch(/^128 .*--then/)
+  expect(await tsctl('txn', '--then', 'put t 3 --if-absent')).toMatch(/^3 /)
+})
+
+test('wait ends when the key is as wanted, or with 7', async () => {
+  const waiting = [
+    tsctl('wait', 'w'),
+    tsctl('wait', 'w', '--value', 'ready'),
+    tsctl('wait', 'a', '--deleted'),
+  ]
+  expect(await tsctl('wait', 'never', '--timeout', '1s')).toBe(
+    '7 | Error: "never" does not exist after 1s',
+  )
+  await tsctl('put', 'w', 'soon')
+  await tsctl('put', 'w', 'ready')
+  await tsctl('del', 'a')
+  expect(await Promise.all(waiting)).toEqual(['0', '0', '0'])
+})
+
+test('wait says that nobody answered, and nothing of the key, with 2', async () => {
+  const flags = ['--endpoints=127.0.0.1:1', '--dial-timeout=50ms']
+  const got = await run(['wait', 'k', '--timeout=50ms', ...flags], { connection: 'real' })
+  expect([got.code, lastLine(got)]).toEqual([2, expect.stringContaining('no server said whether')])
+})
+
+test('compaction --keep counts back from the newest revision', async () => {
+  for (const value of ['1', '2', '3', '4']) await tsctl('put', 'c', value)
+  const compacted = await tsctl('compaction', '--keep', '1')
+  expect(compacted).toMatch(/^0 \| compacted revision \d+ \| the newest revision is \d+; /)
+  const revision = Number(/revision (\d+)/.exec(compacted)?.[1])
+  expect(await tsctl('get', 'c', '--rev', String(revision), '--print-value-only')).toBe('0 | 3')
+  expect(await tsctl('get', 'c', '--rev', String(revision - 1))).toMatch(/compacted$/)
+  expect(await tsctl('compaction', '--keep', '1000000')).toMatch(/^0 \| nothing to compact/)
+})

@@ -1,0 +1,231 @@
+// The commands about contexts, and that no password is told by any of them.
+import { mkdir, writeFile } from 'node:fs/promises'
+import path from 'node:path'
+import { describe, expect, test } from 'vitest'
+import { titleWithoutSecrets } from '../../../src/cli/framework/argument.js'
+import { dialled, withContexts } from '../framework/contexts/with-contexts.js'
+
+const words = (line: string): string[] => line.split(' ')
+
+test('set, use, list, show, remove', async () => {
+  using contexts = await withContexts()
+  const said = async (line: string, env = {}): Promise<string> => {
+    const { code, stdout, stderr } = await contexts.run(words(line), { env })
+    return `${code} ${stdout}${stderr}`
+  }
+  const prod =
+    '--endpoints https://p:1,https://p:2 --user root:secret --dial-timeout 3s --read-only'
+  expect(await said(`context set prod ${prod}`)).toBe('0 context prod saved\n')
+  const env = { ETCDCTL_ENDPOINTS: 'd:1', ETCDCTL_USER: 'ann', ETCDCTL_API: '3' }
+  expect(await said('context set dev', env)).toBe('0 context dev saved\n')
+  expect(await said('context use dev')).toBe('0 context dev is in use\n')
+  expect(await said('context list')).toBe('0 prod\ndev\n')
+  expect(await said('context list -w csv')).toBe(
+    '0 name,current,endpoints,user,readOnly,protect\n' +
+      '"prod",false,"https://p:1, https://p:2","root",true,""\n' +
+      '"dev",true,"d:1","ann",false,""\n',
+  )
+  expect(await said('context show prod')).toBe(
+    '0 name: prod\nendpoints: [https://p:1,https://p:2]\ndial-timeout: 3s\nuser: root\npassword: ***\nread-only: true\n',
+  )
+  expect(await said('context show')).toBe('0 name: dev\nendpoints: [d:1]\nuser: ann\n')
+  expect(await said('context remove dev')).toBe('0 context dev removed\n')
+  expect(await said('context list')).toBe('0 prod\n')
+  expect(await dialled(contexts)).toMatchObject({ endpoints: ['127.0.0.1:2379'] })
+  expect(await said('context use --none')).toBe('0 no context is in use\n')
+})
+
+test.each([
+  ['context set', 128, 'a context needs one name'],
+  [
+    'context set a',
+    128,
+    'the context a needs endpoints: give --endpoints, or set ETCDCTL_ENDPOINTS',
+  ],
+  ['context set 1800 --endpoints a:1', 128, '"1800" cannot name a context'],
+  ['context set a/b --endpoints a:1', 128, '"a/b" cannot name a context'],
+  ['context use b', 1, 'no context b in FILE; it has x'],
+  ['context remove b', 1, 'no context b in FILE'],
+  ['context show', 1, 'no context is in use; name one'],
+  ['context set x', 128, 'nothing to change'],
+  ['context import helm', 128, 'context import reads the files of kubeadm'],
+])('%s is refused', async (line, code, message) => {
+  using contexts = await withContexts('contexts: { x: { endpoints: x:1 } }\n')
+  const got = await contexts.run(words(line))
+  expect(got.stderr).toContain(`Error: ${message.replace('FILE', contexts.file)}`)
+  expect(got.code).toBe(code)
+  expect(contexts.text()).toBe('contexts: { x: { endpoints: x:1 } }\n')
+})
+
+test('a person who chooses a context hears of a variable that overrides it', async () => {
+  using contexts = await withContexts('contexts: { a: { endpoints: a:1 } }\n')
+  const around = { terminal: { columns: 80 }, env: { ETCDCTL_ENDPOINTS: 'b:1' } }
+  const { stderr } = await contexts.run(words('context use a'), around)
+  expect(stderr).toBe(
+    'but ETCDCTL_ENDPOINTS=b:1 overrides it in this shell: unset ETCDCTL_ENDPOINTS\n',
+  )
+})
+
+test('a new user does not keep the password of the one before', async () => {
+  using contexts = await withContexts()
+  await contexts.run(words('context set a --endpoints a:1 --user ann:secret'))
+  await contexts.run(words('context set a --user eve'))
+  expect(contexts.text()).not.toContain('secret')
+  await contexts.run([...words('context set a --password-command'), 'echo of-eve'])
+  expect((await dialled(contexts, ['--context=a'])).user).toEqual({
+    name: 'eve',
+    password: 'of-eve',
+  })
+  await contexts.run(words('context set a --auth-jwt-token t'))
+  expect(contexts.text()).not.toContain('eve')
+})
+
+test('files and sockets are stored so that they are found from any folder', async () => {
+  using contexts = await withContexts()
+  await contexts.run(words('context set a --endpoints unix:etcd.sock --cacert ca.crt'))
+  const { endpoints, tls } = await dialled(contexts, ['--context=a'])
+  expect(endpoints).toEqual([`unix://${path.resolve('etcd.sock')}`])
+  expect(tls?.cacert).toBe(path.resolve('ca.crt'))
+})
+
+describe('a password command', () => {
+  const file = (command: string): string =>
+    `current: a\ncontexts:\n  a: { endpoints: a:1, user: u, passwordCommand: ${command} }\n`
+
+  test.each([
+    ["printf 'pw\\r\\nmore'", { name: 'u', password: 'pw' }],
+    ['echo "p w"', { name: 'u', password: 'p w' }],
+  ])('%s', async (command, user) => {
+    using contexts = await withContexts(file(JSON.stringify(command)))
+    expect((await dialled(contexts)).user).toEqual(user)
+  })
+
+  test.each([
+    ['exit 3', 'ended with exit code 3'],
+    ['true', 'printed nothing'],
+    ['kill -9 $$', 'ended with SIGKILL'],
+  ])('%s fails', async (command, why) => {
+    using contexts = await withContexts(file(command))
+    const error = `Error: the passwordCommand of the context a ${why}`
+    expect(await dialled(contexts)).toEqual({ error })
+  })
+
+  test('is not run for a password that is known, nor without a connection', async () => {
+    using contexts = await withContexts(file('exit 3'))
+    expect((await dialled(contexts, ['--password=x'])).user).toEqual({ name: 'u', password: 'x' })
+    expect((await contexts.run(words('context show --effective'))).code).toBe(0)
+  })
+})
+
+test('no output has a password or the command for it', async () => {
+  using contexts = await withContexts(`current: a
+contexts:
+  a: { endpoints: a:1, user: "u:SECRET", passwordCommand: echo SECRET }
+  b: { endpoints: a:1, authJwtToken: SECRET }
+`)
+  const lines = ['list', 'list -w json', 'list -w jsonl', 'list -w table']
+  const shows = ['show', 'show b', 'show -w yaml', 'show --effective', 'show --effective --debug']
+  for (const line of [...lines, ...shows, 'show --effective --context b']) {
+    const { stdout, stderr } = await contexts.run(words(`context ${line}`))
+    expect(`${stdout}${stderr}`, line).not.toContain('SECRET')
+  }
+  expect(titleWithoutSecrets(words('context set a --password SECRET'))).not.toContain('SECRET')
+  expect(titleWithoutSecrets(['context', 'set', 'a', '--password-command=echo SECRET'])).not.toBe(
+    undefined,
+  )
+})
+
+describe('import kubeadm', () => {
+  const manifest = (folder: string): string => `apiVersion: v1
+kind: Pod
+metadata: { name: etcd, namespace: kube-system }
+spec:
+  containers:
+  - command:
+    - etcd
+    - --advertise-client-urls=https://10.0.0.5:2379
+    - --cert-file=/etc/kubernetes/pki/etcd/server.crt
+    - --key-file=/etc/kubernetes/pki/etcd/server.key
+    - --listen-client-urls=https://127.0.0.1:2379,https://10.0.0.5:2379
+    - --trusted-ca-file=/etc/kubernetes/pki/etcd/ca.crt
+    name: etcd
+    volumeMounts:
+    - { mountPath: /var/lib/etcd, name: etcd-data }
+    - { mountPath: /etc/kubernetes/pki/etcd, name: etcd-certs }
+  volumes:
+  - hostPath: { path: ${folder}/pki/etcd, type: DirectoryOrCreate }
+    name: etcd-certs
+  - hostPath: { path: /var/lib/etcd, type: DirectoryOrCreate }
+    name: etcd-data
+`
+
+  async function controlPlane(folder: string, names: readonly string[]): Promise<void> {
+    await mkdir(path.join(folder, 'pki/etcd'), { recursive: true })
+    await mkdir(path.join(folder, 'manifests'))
+    for (const name of names) await writeFile(path.join(folder, name), '')
+  }
+  const pair = (name: string): string[] => [`pki/etcd/${name}.crt`, `pki/etcd/${name}.key`]
+
+  test.each([
+    ['the folder of certificates', 'pki/etcd', true, 'healthcheck-client'],
+    ['without a manifest', 'pki/etcd', false, 'healthcheck-client'],
+    ['the folder of kubeadm', '', true, 'healthcheck-client'],
+    ['the manifest', 'manifests/etcd.yaml', true, 'healthcheck-client'],
+    ['its folder', 'manifests', true, 'server'],
+  ])('%s', async (_what, place, hasManifest, name) => {
+    using contexts = await withContexts()
+    const { folder } = contexts
+    await controlPlane(folder, ['pki/etcd/ca.crt', ...pair('server'), ...pair(name)])
+    if (hasManifest) await writeFile(path.join(folder, 'manifests/etcd.yaml'), manifest(folder))
+    const got = await contexts.run(['context', 'import', 'kubeadm', path.join(folder, place)])
+    expect(got).toMatchObject({ code: 0, stderr: '' })
+    expect(await dialled(contexts, ['--context=kubernetes'])).toMatchObject({
+      endpoints: ['https://127.0.0.1:2379'],
+      tls: {
+        cacert: `${folder}/pki/etcd/ca.crt`,
+        cert: `${folder}/pki/etcd/${name}.crt`,
+        key: `${folder}/pki/etcd/${name}.key`,
+      },
+      guard: { context: 'kubernetes', isReadOnly: false, protected: [{ prefix: '/registry/' }] },
+    })
+  })
+
+  test.each(['', 'pki/etcd', 'manifests/kube-apiserver.yaml'])(
+    'etcd on other machines is found through the API server: /%s',
+    async (place) => {
+      using contexts = await withContexts()
+      const { folder } = contexts
+      await controlPlane(folder, ['pki/etcd/ca.crt', ...pair('healthcheck-client')])
+      const apiServer = `kind: Pod
+spec:
+  containers:
+  - command:
+    - kube-apiserver
+    - --etcd-cafile=/etc/kubernetes/pki/etcd/ca.crt
+    - --etcd-certfile=/etc/kubernetes/pki/apiserver-etcd-client.crt
+    - --etcd-keyfile=/etc/kubernetes/pki/apiserver-etcd-client.key
+    - --etcd-servers=https://10.0.0.11:2379,https://10.0.0.12:2379
+    volumeMounts: [{ mountPath: /etc/kubernetes/pki, name: k8s-certs }]
+  volumes: [{ hostPath: { path: "${folder}/pki" }, name: k8s-certs }]
+`
+      await writeFile(path.join(folder, 'manifests/kube-apiserver.yaml'), apiServer)
+      const got = await contexts.run(['context', 'import', 'kubeadm', path.join(folder, place)])
+      expect(got).toMatchObject({ code: 0, stderr: '' })
+      expect(await dialled(contexts, ['--context=kubernetes'])).toMatchObject({
+        endpoints: ['https://10.0.0.11:2379', 'https://10.0.0.12:2379'],
+        tls: {
+          cacert: `${folder}/pki/etcd/ca.crt`,
+          cert: `${folder}/pki/apiserver-etcd-client.crt`,
+          key: `${folder}/pki/apiserver-etcd-client.key`,
+        },
+      })
+    },
+  )
+
+  test('a folder without any says what was looked for', async () => {
+    using contexts = await withContexts()
+    const got = await contexts.run(['context', 'import', 'kubeadm', contexts.folder])
+    expect(got.stderr).toContain('is this a control plane of kubeadm?')
+    expect(got.code).toBe(1)
+  })
+})

@@ -1,0 +1,76 @@
+// What `doctor` says of a cluster that is well, and that it leaves no trace there. What it finds in
+// every broken situation is in ../../connection/diagnosis.test.ts.
+import { describe, expect, test } from 'vitest'
+import { steps } from '../../../../src/connection/diagnosis/diagnosis.js'
+import { startServer } from '../../../../src/sdk/test-server/library.js'
+import { run } from '../../framework/run.js'
+
+interface Row {
+  step: string
+  endpoint?: string
+  result: string
+  problem?: string
+  seen: string
+  remedy?: string
+}
+
+const rowsOf = (stdout: Buffer): Row[] => JSON.parse(`${stdout}`)
+
+describe('a cluster that is well', () => {
+  test('is seen at every step, in order', async () => {
+    await using server = await startServer({ auth: { rootPassword: 'pw' } })
+    const flags = [`--endpoints=${server.endpoint}`, '--user=root:pw']
+    const { code, stdout, stderr } = await run(['doctor', '-w', 'json', ...flags], {
+      connection: 'real',
+    })
+    expect({ code, stderr }).toEqual({ code: 0, stderr: '' })
+    expect(rowsOf(stdout).map(({ step }) => step)).toEqual(steps)
+  })
+
+  test('stays as it was, and took the write through its log', async () => {
+    await using server = await startServer()
+    const status = async () => {
+      const words = ['endpoint', 'status', '-w', 'json', `--endpoints=${server.endpoint}`]
+      const [row] = JSON.parse(`${(await run(words, { connection: 'real' })).stdout}`)
+      return row.Status
+    }
+    const before = await status()
+    const text = (await run(['doctor', `--endpoints=${server.endpoint}`], { connection: 'real' }))
+      .stdout
+    const after = await status()
+    expect(`${text}`).toMatch(/^(ok|warning) +write .*\d ms/m)
+    expect(after.header.revision).toBe(before.header.revision)
+    // The other entry is the question for alarms, which every server passes through its log.
+    expect(after.raftIndex).toBe(before.raftIndex + 2)
+  })
+})
+
+test('goes where --discovery-srv leads', async () => {
+  await using server = await startServer()
+  const { hostname: name, port } = new URL(server.endpoint)
+  const { stdout } = await run(['doctor', '--discovery-srv=example.com', '-w', 'json'], {
+    connection: 'real',
+    resolveSrv: async (service) =>
+      service === '_etcd-client._tcp.example.com'
+        ? [{ name, port: Number(port), priority: 0 }]
+        : [],
+  })
+  const endpoints = rowsOf(stdout).map(({ endpoint }) => endpoint)
+  expect(new Set(endpoints.filter((one) => one !== undefined))).toEqual(new Set([server.endpoint]))
+})
+
+test('--strict fails for a warning', async () => {
+  await using server = await startServer()
+  const flags = [`--endpoints=${server.endpoint}`, '--user=a:b', '--strict']
+  const { code, stderr } = await run(['doctor', ...flags], { connection: 'real' })
+  expect(code).toBe(1)
+  expect(stderr).toMatch(/^Error: \d+ warnings?\n$/)
+})
+
+test('--timeout lets a member take longer than a second', async () => {
+  await using server = await startServer()
+  server.faults.latency('Status', '1200ms')
+  const codeWith = async (...flags: string[]): Promise<number> =>
+    (await run(['doctor', `--endpoints=${server.endpoint}`, ...flags], { connection: 'real' })).code
+  expect(await Promise.all([codeWith(), codeWith('--timeout=1m')])).toEqual([1, 0])
+})

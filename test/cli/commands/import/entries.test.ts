@@ -1,0 +1,162 @@
+// What a file says, as text: a key holds `1.10` if the file has it. Whatever cannot be stored so is
+// refused with its line.
+import { describe, expect, test } from 'vitest'
+import { entriesOf } from '../../../../src/cli/commands/import/entries.js'
+
+async function stored(text: string, file = 'a.yaml'): Promise<string[]> {
+  const entries = await entriesOf(text, { file, separator: '/' })
+  return entries.map(({ key, value }) => `${key}=${value}`)
+}
+
+const scalars = [
+  '1.10',
+  '0644',
+  '0008001',
+  '1e3',
+  '0xff',
+  '.5',
+  '+5',
+  '1_000',
+  '12345678901234567890',
+]
+const words = [
+  'yes',
+  'No',
+  'on',
+  'true',
+  'TRUE',
+  'null',
+  '~',
+  '.inf',
+  '2026-12-23',
+  '12:30:45',
+  '0o17',
+]
+
+test.each([...scalars, ...words])('%s is stored as it is written in YAML', async (text) => {
+  expect(await stored(`a: ${text}`)).toEqual([`a=${text}`])
+  expect(await stored(`a: {b: ${text} } # comment`)).toEqual([`a/b=${text}`])
+  expect(await stored(`${text}: {${text}: x}`)).toEqual([`${text}/${text}=x`])
+})
+
+test.each(['10.00', '0.0000001', '1E400', '-0', '-0.0', '12345678901234567890', 'true', 'null'])(
+  '%s is stored as it is written in JSON, in lists, too',
+  async (text) => {
+    const json = `{"a":${text},"b":[${text},{"c":${text}}]}`
+    const expected = [`a=${text}`, `b=[${text},{"c":${text}}]`]
+    expect(await stored(json, 'a.json')).toEqual(expected)
+    expect(await stored(json.replaceAll(':', ': '))).toEqual(expected)
+  },
+)
+
+describe('it is taken:', () => {
+  test.each<[string, string, string[]]>([
+    ['quotes', `a: "1\\t\\u00e9"\nb: 'it''s'\n"c d": x`, ['a=1\té', "b=it's", 'c d=x']],
+    [
+      'blocks',
+      'a: |\n  x\n   y\nb: >-\n  x\n  y\nc: |+\n  x\n\nd: x\n y',
+      ['a=x\n y\n', 'b=x y', 'c=x\n\n', 'd=x y'],
+    ],
+    ['line ends of Windows', 'a: |\r\n  x\r\n  y\r\nb: 1\r\n', ['a=x\ny\n', 'b=1']],
+    ['line ends of old Macs', 'a: 1\rb: 2\r', ['a=1', 'b=2']],
+    ['nothing', 'a:\nb: ""\nc: {d: }', ['a=', 'b=', 'c/d=']],
+    [
+      'lists',
+      'a: [1.10, 0644, "1", yes, ~, True, {x: 1}]\nb:\n- 1',
+      ['a=[1.10,"0644","1","yes",null,true,{"x":1}]', 'b=[1]'],
+    ],
+    ['anchors', 'a: &x 1.0\nb: *x\nc: &y {d: 0}\ne: *y', ['a=1.0', 'b=1.0', 'c/d=0', 'e/d=0']],
+    ['an anchor that is set again', 'a: &x 1\nb: &x 2\nc: *x', ['a=1', 'b=2', 'c=2']],
+    [
+      'merged names',
+      'a: &a {x: 1, y: 1}\nb: &b {x: 2, z: 2}\nc:\n  <<: [*a, *b]\n  y: 3',
+      ['a/x=1', 'a/y=1', 'b/x=2', 'b/z=2', 'c/y=3', 'c/x=1', 'c/z=2'],
+    ],
+    ['a name that looks like a merge', '"<<": x', ['<<=x']],
+    [
+      'tags of YAML itself',
+      'a: !!str 010\nb: !!int "7"\nc: !!binary aGk=\nd: !!map {e: 1}',
+      ['a=010', 'b=7', 'c=hi', 'd/e=1'],
+    ],
+    ['a marked document', '%YAML 1.1\n--- # one\na: 1\n...\n# end\n---\n# nothing\n', ['a=1']],
+    ['comments in JSON', '// x\n{"a": 1, // y\n "b": [2,], /* z */\n}', ['a=1', 'b=[2]']],
+    ['JSON with names in no quotes', "{a: 1.0, b: 'x'}", ['a=1.0', 'b=x']],
+    ['escapes in JSON', '{"a\\/b":"\\ud83d\\ude00\\n\\""}', ['a/b=😀\n"']],
+    [
+      'an export of Consul',
+      '[\n\t{\n\t\t"key": "a/b",\n\t\t"flags": 0,\n\t\t"value": ' +
+        '"MS4w"\n\t},{"key":"c/","flags":0,"value":""}]',
+      ['a/b=1.0', 'c/='],
+    ],
+    [
+      'an answer of Consul',
+      '[{"LockIndex":0,"Key":"a","Flags":0,"Value":"MQ==","CreateIndex":7},{"Key":"b/","Flags":0,"Value":null}]',
+      ['a=1', 'b/='],
+    ],
+    ['settings with a header', '{"header":{"title":"x"}}', ['header/title=x']],
+  ])('%s', async (_what, text, expected) => {
+    expect(await stored(text)).toEqual(expected)
+  })
+
+  test.each<[string, string, string[]]>([
+    ['quotes and comments', 'A="b c" # d\nB=\'$x\'\nC=1 # e\nD=\n', ['A=b c', 'B=$x', 'C=1', 'D=']],
+    ['a colour', 'A=#fff\nB=a#b\nC= # none', ['A=#fff', 'B=a#b', 'C=']],
+    ['numbers', 'A=0644\nB=1.10\nC=null', ['A=0644', 'B=1.10', 'C=null']],
+    ['CRLF', 'A="x\r\ny"\r\nB=1\r\n', ['A=x\ny', 'B=1']],
+    ['escapes', 'A="\\"a\\\\b\\n\\$c"', ['A="a\\b\n$c']],
+  ])('variables with %s', async (_what, text, expected) => {
+    expect(await stored(text, '.env')).toEqual(expected)
+  })
+})
+
+test.each<[string, string, string]>([
+  ['two documents', 'a: 1\n---\nb: 2', 'line 3: a second document'],
+  ['a name that is there twice', 'a: 1\nb:\n  c: 1\n  c: 2', 'line 4: the name "c" is there twice'],
+  ['the same in JSON', '{"a":1,\n"\\u0061":2}', 'line 2: the name "a" is there twice'],
+  [
+    'a tag of another program',
+    'a: 1\nb: !vault |\n  x',
+    'line 2: import cannot store a value tagged !vault',
+  ],
+  ['a set', 'a: !!set {x, y}', 'line 1: import cannot store a value tagged !!set'],
+  ['an unknown anchor', 'a: 1\nb: *x', 'line 2: '],
+  ['an anchor within itself', 'a: &x\n  b: *x', 'contains itself'],
+  ['a merge of text', 'a:\n  <<: 1', 'line 2: what << merges must have names'],
+  ['a name that is a list', '? [a, b]\n: 1', 'line 1: a name must be text'],
+  ['aliases that grow beyond measure', grown(), 'its aliases repeat more than'],
+  ['a comment that YAML does not know', '{a: 1, // x\n b: 2}', 'line 1: a comment begins with #'],
+  ['no base64', 'a: !!binary "-"', 'line 1: it is not base64'],
+  ['JSON that was cut', '{"a":1,\n"b":{"c":', 'line 2: it ends where JSON has a value'],
+  [
+    'lines of JSON without keys',
+    '{"a":1}\n{"a":2}',
+    'line 2: there is {"a":2} where JSON has the end',
+  ],
+  ['half a character', '{"a":"\\ud83d"}', 'half a character'],
+  ['brackets without end', '['.repeat(100_000), 'levels deep'],
+  ['a list', '[\n1,2]', 'line 1: it holds no names'],
+  ['a list of something else', '[{"key":"a","value":"b"}]', 'only exports of Consul'],
+])('%s: refused with the line', async (_what, text, problem) => {
+  await expect(stored(text)).rejects.toThrow(problem)
+})
+
+test.each<[string, string, string]>([
+  ['text behind a quote', 'A=1\nH="a"b\nC="d"', 'line 2: there is b after the quote'],
+  ['a quote without end', 'A=1\nB="c\n', 'line 2: the quote does not end'],
+  ['a name that is there twice', 'A=1\nA=2', 'line 2: the name "A" is there twice'],
+  ['something else', 'A=1\n[b]', 'line 2: it is not NAME=VALUE'],
+])('variables with %s: refused with the line', async (_what, text, problem) => {
+  await expect(stored(text, '.env')).rejects.toThrow(problem)
+})
+
+/** Ten lines that stand for a thousand million items. */
+function grown(): string {
+  const lines = ['a0: &a0 [x]']
+  for (let at = 1; at < 10; at++) lines.push(`a${at}: &a${at} [${`*a${at - 1},`.repeat(9)}]`)
+  return lines.join('\n')
+}
+
+test('many names are read in proportion', async () => {
+  const names = Array.from({ length: 50_000 }, (_, at) => [`name ${at}`, at])
+  expect(await stored(JSON.stringify(Object.fromEntries(names)))).toHaveLength(50_000)
+})

@@ -1,0 +1,35 @@
+// put with conditions, and with a lease of its own.
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import { type Embedded, startEmbedded } from '../../../support/embedded.js'
+import { liveTsctl } from '../../framework/live-tsctl.js'
+
+let server: Embedded
+beforeAll(async () => {
+  server = await startEmbedded({ storage: 'memory' })
+})
+afterAll(() => server[Symbol.asyncDispose]())
+
+const tsctl = liveTsctl(() => server)
+
+const stored = (key: string): Promise<string> => tsctl('get', key, '--print-value-only')
+
+test('put writes only when its condition holds', async () => {
+  expect(await tsctl('put', 'a', '1', '--if-absent')).toBe('0 | OK')
+  expect(await tsctl('put', 'a', '2', '--if-absent')).toBe(
+    '7 | Error: nothing written: "a" was changed last at revision 2',
+  )
+  expect(await tsctl('put', 'a', '2', '--if-value', '')).toMatch(/^7 /)
+  expect(await tsctl('put', 'a', '2', '--if-rev', '0')).toMatch(/^7 /)
+  expect(await tsctl('put', 'a', '2', '--if-rev', '2', '--prev-kv')).toBe('0 | OK\na\n1')
+  expect(await tsctl('put', 'b', '1', '--if-value', 'x')).toMatch(/"b" does not exist$/)
+  expect(await stored('a')).toBe('0 | 2')
+})
+
+test('put --ttl makes a lease, and leaves none when nothing is written', async () => {
+  expect(await tsctl('put', 'leased', '1', '--ttl', '90s', '--if-absent')).toBe('0 | OK')
+  expect(await tsctl('lease', 'list')).toMatch(/^0 \| found 1 leases\n/)
+  expect(await tsctl('put', 'leased', '2', '--ttl', '90s', '--if-absent')).toMatch(/^7 /)
+  expect(await tsctl('lease', 'list')).toMatch(/^0 \| found 1 leases\n/)
+  expect(await tsctl('put', 'a', '1', '--ttl', '90s', '--lease', '1')).toMatch(/^128 /)
+  expect(await tsctl('put', 'a', '1', '--ttl', '0s')).toMatch(/^1 /)
+})

@@ -1,0 +1,50 @@
+// put --while: the key is there while the command runs, however often it is lost, and not longer.
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import { type Embedded, startEmbedded } from '../../../support/embedded.js'
+import { liveRun } from '../../framework/live-run.js'
+import { liveTsctl } from '../../framework/live-tsctl.js'
+
+let server: Embedded
+beforeAll(async () => {
+  server = await startEmbedded({ storage: 'memory' })
+})
+afterAll(() => server[Symbol.asyncDispose]())
+
+const tsctl = liveTsctl(() => server)
+
+test('the key comes before the command and goes with it', async () => {
+  expect(await tsctl('put', 'w/1', 'here', '--while', '--', 'sh', '-c', 'exit 3')).toBe('3')
+  const events = (await tsctl('history', 'w/1', '-w', 'csv', '--columns', 'event')).split('\n')
+  expect(events.slice(1)).toEqual(['"PUT"', '"DELETE"'])
+})
+
+test('a key that exists is left alone, and the command does not run', async () => {
+  await tsctl('put', 'taken', 'theirs')
+  expect(await tsctl('put', 'taken', 'ours', '--while', '--', 'sh', '-c', 'exit 3')).toMatch(
+    /^7 \| Error: nothing written: "taken" was changed last at revision \d+$/,
+  )
+  expect(await tsctl('get', 'taken', '--print-value-only')).toBe('0 | theirs')
+})
+
+test('a key that is lost is written again while the command goes on', async () => {
+  const words = ['put', 'w/2', 'here', '--while', '--', 'sleep', '600']
+  const env = { ETCDCTL_ENDPOINTS: server.endpoint, PATH: process.env.PATH ?? '' }
+  const registered = liveRun(words, env)
+  await tsctl('wait', 'w/2')
+  const [lease = ''] = /[0-9a-f]{16}/.exec(await tsctl('lease', 'list')) ?? []
+  await tsctl('lease', 'revoke', lease)
+  await registered.shows(/w\/2 is gone; it will be written again\nw\/2 is there again\n/)
+  expect(await tsctl('get', 'w/2', '--print-value-only')).toBe('0 | here')
+  registered.interrupt('SIGTERM')
+  expect(await registered.code).toBe(128 + 15)
+  expect(await tsctl('get', 'w/2')).toBe('0')
+})
+
+test.each([
+  [['k', '--while', '--', 'true'], 'needs a value and a command'],
+  [['k', 'v', 'true', '--while'], 'needs a value and a command'],
+  [['k', 'v', '--while', '--'], 'needs a value and a command'],
+  [['k', 'v', '--while', '--if-rev=3', '--', 'true'], 'cannot be used with --if-rev'],
+])('put %j is refused', async (words, problem) => {
+  expect(await tsctl('put', ...words)).toMatch(new RegExp(`^128 .*--while.*${problem}`))
+})

@@ -1,0 +1,63 @@
+// An undo works the next day, on another machine, from the backup of the context.
+import { expect, test } from 'vitest'
+import { prefixRange } from '../../../../src/connection/key-range.js'
+import { folderStore } from '../../../../src/data/backup/store.js'
+import { type Files, systemFiles } from '../../../../src/platform/files.js'
+import { following } from '../../../data/backup/following.js'
+import { open } from '../../../data/keyspace/stores.js'
+import { temporaryDir } from '../../../storage/bbolt/databases.js'
+import { startEmbedded } from '../../../support/embedded.js'
+import { run } from '../../framework/run.js'
+
+const spanCount = 30
+
+test('compacted spans are taken back without a moment of the backup for each', async () => {
+  await using server = await startEmbedded({ storage: 'memory' })
+  await using backup = await temporaryDir()
+  await using home = await temporaryDir()
+  const connection = await open(server.endpoint)
+  const { kv } = connection
+  const put = async (key: string, value: string): Promise<number> =>
+    Number((await kv.put({ key: Buffer.from(key), value: Buffer.from(value) })).header?.revision)
+  const keys = Array.from({ length: spanCount }, (_, at) => `app/${100 + at}`)
+  for (const key of keys) await put(key, 'old')
+  const follower = following(folderStore(backup.dir, systemFiles), connection)
+  await follower.said('took a snapshot')
+  const revisions: number[] = []
+  for (const key of keys) {
+    revisions.push(await put(key, 'new'))
+    // Somebody else writes one key before its span, and one after it.
+    await put(key === 'app/110' ? 'app/120' : key === 'app/115' ? 'app/105' : 'other', 'theirs')
+  }
+  const last = await put('other', '')
+  await follower.reached(last)
+  await follower.stop()
+  await kv.compact({ revision: `${last}` })
+
+  let snapshotsOpened = 0
+  const files: Files = {
+    ...systemFiles,
+    open(file, mode) {
+      if (file.endsWith('.db')) snapshotsOpened++
+      return systemFiles.open(file, mode)
+    },
+  }
+  const around = { env: { XDG_CONFIG_HOME: home.dir }, connection: 'real', files } as const
+  const place = ['--endpoints', server.endpoint, '--backup', backup.dir]
+  await run(['context', 'set', 'prod', ...place], around)
+  const words = ['--context', 'prod', 'rollback', 'app/', '--changes', revisions.join()]
+  const { stdout, stderr } = await run(words, around)
+
+  expect([`${stdout}`, stderr]).toEqual([
+    '29 written, 0 deleted\n',
+    '1 key has changed since and is kept\n',
+  ])
+  const { kvs } = await kv.range(prefixRange(Buffer.from('app/')))
+  const theirs = ['app/105', 'app/120']
+  expect(kvs.map(({ key, value }) => `${key}=${value}`)).toEqual(
+    keys.map((key) => `${key}=${theirs.includes(key) ? 'theirs' : 'old'}`),
+  )
+  expect(snapshotsOpened).toBeGreaterThan(0)
+  expect(snapshotsOpened).toBeLessThan(spanCount)
+  await connection.close()
+})

@@ -1,0 +1,134 @@
+// A configuration file of etcd, as the texts of flags.
+import { describe, expect, test } from 'vitest'
+import { readConfigFile } from '../../../../src/cli/commands/server/config-file.js'
+import { serverSettings } from '../../../../src/cli/commands/server/flags.js'
+import { fileText } from '../../../../src/cli/framework/file-text.js'
+import { list } from '../../../../src/cli/framework/values.js'
+
+// The keys of the sample that comes with etcd, with values of the forms that are in use.
+const sample = `
+# Human-readable name for this member.
+name: 'm1'
+data-dir:
+snapshot-count: 10000
+quota-backend-bytes: 8589934592
+listen-peer-urls: http://localhost:2380
+listen-client-urls: "http://a:1,http://b:2"
+cors:
+discovery-fallback: 'proxy'
+discovery-srv:
+initial-cluster: >-
+  m1=http://localhost:2380,m2=http://b:2380
+strict-reconfig-check: false
+enable-pprof: true
+watch-progress-notify-interval: 5000000000
+client-transport-security:
+  cert-file: server.pem
+  key-file:
+  client-cert-auth: yes
+peer-transport-security:
+  cert-file: /peer.pem
+  client-cert-auth: true
+  auto-tls: false
+  allowed-cn: member
+log-level: debug
+log-outputs: [stderr]
+auto-compaction-retention: "1"
+tls-min-version: 'TLS1.2'
+colour: blue
+`
+
+test('keys are flags, with those about TLS in sections of their own', () => {
+  const { texts, unknown } = readConfigFile(sample)
+  const { given, log, inert } = serverSettings(texts, { logLevel: 'info' })
+  expect(given).toEqual({
+    name: 'm1',
+    snapshotCount: 10_000,
+    strictReconfigCheck: false,
+    quotaBackendBytes: 8_589_934_592,
+    listenPeerUrls: ['http://localhost:2380'],
+    listenClientUrls: ['http://a:1', 'http://b:2'],
+    initialCluster: 'm1=http://localhost:2380,m2=http://b:2380',
+    watchProgressNotifyIntervalMs: 5_000,
+    certFile: 'server.pem',
+    clientCertAuth: true,
+    peerCertFile: '/peer.pem',
+    peerClientCertAuth: true,
+    peerAutoTls: false,
+    peerCertAllowedCn: ['member'],
+    autoCompactionRetention: 3_600_000,
+    tlsMinVersion: 'TLS1.2',
+  })
+  expect(log).toMatchObject({ level: 'debug', outputs: ['stderr'] })
+  expect(inert.toSorted()).toEqual(['discovery-fallback', 'enable-pprof'])
+  expect(unknown).toEqual(['colour'])
+})
+
+test('JSON is YAML, too', () => {
+  const { texts } = readConfigFile('{"name": "m2", "pre-vote": false}')
+  expect([texts('name'), texts('pre-vote'), texts('data-dir')]).toEqual(['m2', 'false', undefined])
+})
+
+test('a number without quotes is the text that stands there', () => {
+  const { texts } = readConfigFile('initial-cluster-token: 12345678901234567890')
+  expect(texts('initial-cluster-token')).toBe('12345678901234567890')
+})
+
+test('a list may have names with commas in them', () => {
+  const { texts } = readConfigFile('peer-transport-security: {allowed-cn: ["Doe, J", b]}')
+  expect(list(texts('peer-cert-allowed-cn') ?? '')).toEqual(['Doe, J', 'b'])
+})
+
+test.each([
+  ['discovery-config: {token: t, client: {endpoints: [a:1]}}', 'discovery-endpoints=a:1'],
+  ['Discovery-Config: {endpoints: [a:1, b:2]}', 'discovery-endpoints=a:1,b:2'],
+  ['discovery-srv: example.org', 'discovery-srv=example.org'],
+])('%s would split a cluster, so it is refused', (content, setting) => {
+  const { texts } = readConfigFile(content)
+  expect(() => serverSettings(texts, { logLevel: 'info' })).toThrow(
+    `--${setting} is not supported here: each member would start its own cluster`,
+  )
+})
+
+test.each([
+  'client-transport-security: {allowed-names: [a]}',
+  'peer-transport-security: {crl-file: a.crl}',
+  'PeerTLSInfo: {AllowedCN: a}',
+])('%s was written to keep somebody out, so it is refused', (content) => {
+  expect(() => readConfigFile(content)).toThrow('is not a setting, so it guards nothing')
+})
+
+test('a file with nothing in it sets nothing', () => {
+  expect(readConfigFile('# nothing\n').texts('name')).toBeUndefined()
+})
+
+test.each([
+  ['name: [', 'error converting YAML to JSON: '],
+  ['- name', 'invalid the file: not a mapping'],
+  ['peer-transport-security: on', 'invalid peer-transport-security: not a mapping'],
+  ['name: {m1: m2}', 'invalid name in the configuration file: not a text'],
+  ['log-outputs: [{a: b}]', 'invalid log-outputs in the configuration file: not a text'],
+])('%j is refused', (content, message) => {
+  expect(() => readConfigFile(content)).toThrow(message)
+})
+
+describe('the encoding of the file', () => {
+  const text = 'name: m\u00fc\n'
+  const be = Buffer.from(text, 'utf16le').swap16()
+  test.each([
+    ['UTF-8', Buffer.from(text)],
+    ['UTF-8 with a mark', Buffer.from(`\ufeff${text}`)],
+    ['UTF-16 of Windows', Buffer.from(`\ufeff${text}`, 'utf16le')],
+    ['UTF-16, the other way round', Buffer.concat([Buffer.from([0xfe, 0xff]), be])],
+  ])('%s is read', (_, content) => {
+    expect(readConfigFile(fileText(content, 'c.yml')).texts('name')).toBe('m\u00fc')
+  })
+
+  test.each([
+    ['UTF-16 without a mark', Buffer.from(text, 'utf16le'), 'UTF-16 without a byte-order mark'],
+    ['a code page', Buffer.from(`a: 1\n${text}`, 'latin1'), 'an older code page (see line 2)'],
+  ])('%s is refused by name', (_, content, problem) => {
+    expect(() => fileText(content, 'c.yml')).toThrow('c.yml is not UTF-8 text')
+    expect(() => fileText(content, 'c.yml')).toThrow(problem)
+  })
+})

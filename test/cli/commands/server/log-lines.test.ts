@@ -1,0 +1,73 @@
+// The log of a server as programs read it that collect it or wait for a message of etcd: standard
+// output and standard error in one stream, as containers, terminals and journals have them.
+import { spawn } from 'node:child_process'
+import { mkdtemp, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import path from 'node:path'
+import { createInterface } from 'node:readline'
+import { expect, test } from 'vitest'
+import { programWords } from '../../../support/program.js'
+import { startServerProcess } from '../../../support/server-process.js'
+
+type Line = Readonly<Record<string, unknown>>
+
+/** All lines of one run, which is stopped once it serves. */
+async function runToEnd(flags: readonly string[]): Promise<{ lines: Line[]; code: number | null }> {
+  const command = [...programWords(), 'server', ...flags]
+  // Both streams are one and the same pipe.
+  const child = spawn('sh', ['-c', 'exec "$0" "$@" 2>&1', ...command], {
+    env: {},
+    stdio: ['ignore', 'pipe', 'inherit'],
+  })
+  const ended = new Promise<number | null>((resolve) => child.on('close', resolve))
+  const lines: Line[] = []
+  for await (const text of createInterface({ input: child.stdout })) {
+    const line: Line = JSON.parse(text)
+    lines.push(line)
+    if (String(line.msg).startsWith('serving client traffic')) child.kill('SIGTERM')
+  }
+  return { lines, code: await ended }
+}
+
+const free = ['--listen-client-urls=http://127.0.0.1:0', '--listen-peer-urls=']
+
+/** In this order. */
+const awaited = [
+  /^--max-snapshots is deprecated in 3\.6 and will be decommissioned in 3\.8\.$/,
+  /^raft\.node: \w+ elected leader \w+ at term 2$/,
+  /^published local member to cluster through raft$/,
+  /^ready to serve client requests$/,
+  /^serving client traffic insecurely; this is strongly discouraged!$/,
+  /^received signal; shutting down$/,
+  /^closed etcd server$/,
+]
+
+test('every line is JSON, the configuration comes first, and messages are those of etcd', async () => {
+  const dir = await mkdtemp(path.join(tmpdir(), 'log-lines-'))
+  try {
+    const flags = [...free, `--data-dir=${dir}/m`, '--snapshot-count=77', '--max-snapshots=3']
+    const { lines, code } = await runToEnd(flags)
+    expect(code).toBe(0)
+    expect(lines[0]).toMatchObject({
+      ...{ level: 'info', msg: 'starting an etcd server', 'etcd-version': '3.7.4' },
+      ...{ 'member-initialized': false, 'snapshot-count': 77, 'election-timeout': '1s' },
+      ...{ 'data-dir': `${dir}/m`, 'listen-client-urls': ['http://127.0.0.1:0'] },
+    })
+    for (const line of lines) expect(line.caller).toMatch(/./)
+    const places = awaited.map((msg) => lines.findIndex((line) => msg.test(String(line.msg))))
+    expect(places).toEqual(places.filter((at) => at >= 0).sort((a, b) => a - b))
+    expect((await runToEnd(flags)).lines[0]).toMatchObject({ 'member-initialized': true })
+  } finally {
+    await rm(dir, { recursive: true, force: true })
+  }
+})
+
+test('what ends a server is a line of the level fatal, and the last one', async () => {
+  await using other = await startServerProcess(['--data-dir='])
+  const flags = [`--listen-client-urls=http://${other.endpoint}`, '--listen-peer-urls=']
+  const { lines, code } = await runToEnd([...flags, '--data-dir=', '--log-level=fatal'])
+  expect(code).toBe(1)
+  expect(lines).toMatchObject([
+    { level: 'fatal', error: expect.stringContaining('address already in use') },
+  ])
+})

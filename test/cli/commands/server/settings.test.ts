@@ -1,0 +1,138 @@
+// The list of settings: complete, as far as the releases of etcd go, and printed in the manual.
+// UPDATE_GOLDEN=1 writes the manual's page anew.
+import { readFileSync, writeFileSync } from 'node:fs'
+import { describe, expect, test } from 'vitest'
+import { readConfigFile } from '../../../../src/cli/commands/server/config-file.js'
+import {
+  allSettings,
+  gatesSetting,
+  type InertSetting,
+  inertSettings,
+  type Named,
+} from '../../../../src/cli/commands/server/setting.js'
+import { defaultText } from '../../../../src/cli/commands/server/setting-values.js'
+import { settingGroups, settings } from '../../../../src/server/settings.js'
+
+const file = (name: string): URL => new URL(`../../../../${name}`, import.meta.url)
+const listed = (list: string): string[] =>
+  readFileSync(file(`fixtures/settings/${list}.txt`), 'utf8')
+    .split('\n')
+    .filter(Boolean)
+
+describe.each(['3.5', '3.6', '3.7'])('of etcd %s', (release) => {
+  test('every flag is known', () => {
+    // These two are no settings but ask the command for something else.
+    const flags = allSettings.filter(({ isKeyOnly }) => !isKeyOnly)
+    const known = ['config-file', 'version', ...flags.flatMap(allNames)]
+    expect(listed(`flags-${release}`).filter((name) => !known.includes(name))).toEqual([])
+  })
+
+  test('every key of a configuration file is known, in capitals, too', () => {
+    const content = (key: string): string =>
+      key.split('.').reduceRight((value, part) => `{"${part}": ${value}}`, '"1"')
+    for (const key of listed(`keys-${release}`)) {
+      expect(readConfigFile(content(key)).unknown).toEqual([])
+      expect(readConfigFile(content(key.toUpperCase())).unknown).toEqual([])
+    }
+  })
+})
+
+const allNames = ({ flag, former = [] }: Named): string[] => [flag, ...former]
+
+test('the manual has a table of them', () => {
+  const page = file('docs/server-flags.md')
+  const text = pageText()
+  if (process.env.UPDATE_GOLDEN === '1') writeFileSync(page, text)
+  expect(readFileSync(page, 'utf8')).toBe(text)
+})
+
+const zeroIsDefault = Object.values(settings)
+  .filter(({ isZeroDefault }) => isZeroDefault)
+  .map(({ flag }) => `--${flag}`)
+
+const introduction = `# Settings of the server
+
+\`tsctl server\` takes the settings of etcd 3.5 to 3.7: as a flag (\`--name=m1\`), as a variable
+(\`ETCD_NAME=m1\`), or as a key of a YAML or JSON file (\`--config-file\`, which is then the only
+source). A key in a section is written here with dots.
+
+An empty text is the default unless the table says otherwise, as templates leave variables empty.
+So is zero for ${quoted(zeroIsDefault)} and \`--grpc-keepalive-*\`.
+
+\`--${gatesSetting.flag}\` sets some of them, too, by the names of etcd's features:
+${gatesSetting.about}.
+
+A file of variables may be written for a shell, for systemd or for \`docker run --env-file\`:
+blanks at the ends of a value, one pair of quotes around it, the line ends and the byte-order mark
+of Windows do not count. A name or path that still begins or ends with a blank or a quote is
+refused, also as a flag or in a configuration file. Such a file may be in UTF-8, or in UTF-16 with a
+byte-order mark.
+
+This page is written by \`UPDATE_GOLDEN=1 npx vitest run test/cli/commands/server/settings.test.ts\`.
+`
+
+function pageText(): string {
+  const groups = Object.entries(settingGroups).map(([title, group]) => {
+    const rows = Object.values(group).map((setting) => {
+      return [...names(setting), quoted([defaultText(setting) ?? '']), setting.about]
+    })
+    return section(
+      title,
+      '',
+      ['setting', 'other names, keys in a file', 'default', 'what it sets'],
+      rows,
+    )
+  })
+  const head = ['setting', 'other names, keys in a file', 'why']
+  const ignored = inertSettings.filter(({ only }) => only === undefined)
+  const refused = inertSettings.filter(({ only }) => only !== undefined)
+  return [
+    introduction,
+    ...groups,
+    section(
+      'Ignored',
+      'Any value is taken, and the log says that it sets nothing.',
+      head,
+      alike(ignored),
+    ),
+    section(
+      'Refused',
+      'With any value but an empty one the server does not start, because ignoring it would let ' +
+        'somebody in or split a cluster.',
+      head,
+      alike(refused),
+    ),
+  ].join('\n')
+}
+
+function section(title: string, text: string, head: string[], rows: string[][]): string {
+  const lines = [head, head.map(() => '---'), ...rows].map((cells) => `| ${cells.join(' | ')} |`)
+  return [`## ${title}`, '', ...(text === '' ? [] : [text, '']), ...lines, ''].join('\n')
+}
+
+/** The flag, and other ways to it. */
+function names(...settings: readonly Named[]): [string, string] {
+  const flags = settings.filter(({ isKeyOnly }) => !isKeyOnly).map(({ flag }) => `--${flag}`)
+  const others = settings.flatMap(({ flag, former = [], keys = [], isKeyOnly }) => {
+    const own = isKeyOnly && keys.length === 0 ? [flag] : keys
+    return [...former.map((each) => `--${each}`), ...own]
+  })
+  return [quoted(flags), quoted(others)]
+}
+
+/** Settings of which the same is to be said share a row. */
+function alike(settings: readonly InertSetting[]): string[][] {
+  return [...new Set(settings.map(reason))].map((text) => {
+    return [...names(...settings.filter((setting) => reason(setting) === text)), text]
+  })
+}
+
+const reason = ({ about, only = [] }: InertSetting): string =>
+  only.length === 0 ? about : `${about}, unless it is ${quoted(only)}`
+
+function quoted(names: readonly string[]): string {
+  return names
+    .filter(Boolean)
+    .map((name) => `\`${name}\``)
+    .join(', ')
+}

@@ -1,0 +1,39 @@
+// A put whose connection breaks after any number of bytes, in the middle of a frame, too: it is
+// stored once or not at all, and only one that is stored is `OK`.
+import { expect, test } from 'vitest'
+import { startCuttingProxy } from '../../support/cutting-proxy.js'
+import { startEmbedded } from '../../support/embedded.js'
+import { run } from '../framework/run.js'
+import { runWithFastPath } from './run.js'
+
+test('a put is stored once, wherever its connection breaks', async () => {
+  await using server = await startEmbedded({ storage: 'memory' })
+  const target = { host: '127.0.0.1', port: server.port }
+  let limitBytes: number | undefined
+  // The tool may dial again; that connection is a sound one.
+  const nextLimitBytes = () => {
+    const next = limitBytes
+    limitBytes = undefined
+    return next
+  }
+  await using proxy = await startCuttingProxy({ target, nextLimitBytes })
+  const versionOf = async (key: string): Promise<number> => {
+    const words = ['get', key, '-w', 'json', `--endpoints=${server.endpoint}`]
+    const { stdout } = await run(words, { connection: 'real' })
+    return JSON.parse(`${stdout}`).kvs?.[0].version ?? 0
+  }
+  const codes = new Set<number>()
+  for (let bytes = 1; bytes < 200; bytes++) {
+    limitBytes = bytes
+    const key = `cut after ${bytes}`
+    const { code } = await runWithFastPath(['put', key, 'v', `--endpoints=127.0.0.1:${proxy.port}`])
+    const version = await versionOf(key)
+    expect({ key, isOnce: version <= 1, isTrue: code !== 0 || version === 1 }).toEqual({
+      key,
+      isOnce: true,
+      isTrue: true,
+    })
+    codes.add(code)
+  }
+  expect(codes).toEqual(new Set([0, 1]))
+})

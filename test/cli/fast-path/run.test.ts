@@ -1,0 +1,216 @@
+// What a person sees of a head start: nothing. Whatever the server does, output, errors and what
+// becomes of the data are those of the tool alone.
+import { closeSync, openSync } from 'node:fs'
+import { constants } from 'node:http2'
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { DescriptorOutput } from '../../../src/platform/descriptor-output.js'
+import { PutResponse } from '../../../src/protocol/etcd/gen/rpc.js'
+import { RpcError, Status } from '../../../src/protocol/grpc/status.js'
+import { deadPort, rawServer, serve } from '../../protocol/grpc/ends.js'
+import { answer, bareServer } from '../../protocol/grpc/http2-server.js'
+import { type Embedded, startEmbedded } from '../../support/embedded.js'
+import { newManualClock } from '../../support/manual-clock.js'
+import { run } from '../framework/run.js'
+import { runWithFastPath } from './run.js'
+
+const putPath = '/etcdserverpb.KV/Put'
+const ok = PutResponse.encode(PutResponse.fromPartial({ header: { revision: '2' } })).finish()
+
+const servePuts = (handle: () => Promise<Uint8Array>) =>
+  serve({ [putPath]: { kind: 'unary', handle } })
+
+describe('on a server that has the answers', () => {
+  let server: Embedded
+  beforeAll(async () => {
+    server = await startEmbedded({ storage: 'memory' })
+    for (const [key, value] of [
+      ['a', '1'],
+      ['ab', 'zwei\nZeilen'],
+      ['ä', ''],
+      ['several-frames', 'x'.repeat(40_000)],
+    ] as const) {
+      await run(['put', key, value, '--endpoints', server.endpoint], { connection: 'real' })
+    }
+    await run(['lease', 'grant', '600', '--endpoints', server.endpoint], { connection: 'real' })
+    const long = ['put', 'long', 'x'.repeat(100_000), '--endpoints', server.endpoint]
+    await run(long, { connection: 'real' })
+  })
+  afterAll(async () => {
+    await server?.[Symbol.asyncDispose]()
+  })
+
+  test.each([
+    ['get a', true],
+    ['get ab --print-value-only', true],
+    ['get a --keys-only --print-value-only', true],
+    ['get ä', true],
+    ['get nobody', true],
+    ['get several-frames', true],
+    ['get a --rev=3 --consistency=s', true],
+    ['member list', true],
+    ['put a 1', true],
+    ['del nobody', true],
+    ['get a --prefix', false],
+    ['put a 1 --prev-kv', false],
+    ['put a 1 --lease=694d81417acd4a0b', false],
+    ['put a 1 --lease 0', false],
+    ['get a --lease=1', false],
+    ['get long', false],
+    ['get a --rev=900', false],
+    ['get a -w table', false],
+    ['get a b', false],
+    ['get --nonsense a', false],
+  ])('`%s` prints what the tool prints', async (line, isPlain) => {
+    const words = [...line.split(' '), `--endpoints=${server.endpoint}`]
+    const tool = await run(words, { connection: 'real' })
+    const { usedFullCli, ...plain } = await runWithFastPath(words)
+    expect(plain).toMatchObject({ code: tool.code, stdout: `${tool.stdout}`, stderr: tool.stderr })
+    expect(usedFullCli).toBe(!isPlain)
+  })
+
+  test('a put is stored', async () => {
+    const env = { ETCDCTL_ENDPOINTS: server.endpoint }
+    expect(await runWithFastPath(['put', 'new', 'wert ü'], { env })).toMatchObject({
+      stdout: 'OK\n',
+    })
+    expect(await runWithFastPath(['get', 'new'], { env })).toMatchObject({
+      stdout: 'new\nwert ü\n',
+    })
+  })
+
+  test('an output error is reported, and the write is not repeated', async () => {
+    const env = { ETCDCTL_ENDPOINTS: server.endpoint }
+    const full = openSync('/dev/full', 'w')
+    const stdout = new DescriptorOutput(full, { isTTY: false })
+    const result = await runWithFastPath(['put', 'once', 'v'], { env, stdout })
+    closeSync(full)
+    expect(result).toMatchObject({ code: 6, usedFullCli: true })
+    expect(result.stderr).toContain('no space left')
+    const stored = await runWithFastPath(['get', 'once', '-w', 'json'], { env })
+    expect(JSON.parse(stored.stdout).kvs[0].version).toBe(1)
+  })
+})
+
+describe('on a server with other things to say', () => {
+  test('an error is that of the tool, and the write was asked for once', async () => {
+    let count = 0
+    const { port } = await servePuts(async () => {
+      count++
+      throw new RpcError(Status.permissionDenied, 'etcdserver: permission denied')
+    })
+    const words = ['put', 'k', 'v', `--endpoints=127.0.0.1:${port}`]
+    const tool = await run(words, { connection: 'real' })
+    expect(await runWithFastPath(words)).toMatchObject({ code: tool.code, stderr: tool.stderr })
+    expect(tool.stderr).toContain('permission denied')
+    expect(count).toBe(2)
+  })
+
+  test.each([
+    [4000, { code: 0, stdout: 'OK\n', usedFullCli: false }],
+    [5000, { code: 1, stderr: expect.stringMatching(/Error: context deadline exceeded\n$/) }],
+  ])('a write whose response takes %i ms is sent once', async (delayMs, expected) => {
+    const clock = newManualClock()
+    let count = 0
+    const { port } = await servePuts(async () => {
+      count++
+      clock.advance(delayMs)
+      return ok
+    })
+    const args = ['put', 'k', 'v', `--endpoints=127.0.0.1:${port}`]
+    expect(await runWithFastPath(args, { clock })).toMatchObject(expected)
+    expect(count).toBe(1)
+  })
+
+  test.each(['get k', 'put k v'])(
+    '`%s` falls back if the first endpoint is silent',
+    async (line) => {
+      const clock = newManualClock()
+      const silent = await rawServer((socket) => socket.once('data', () => clock.advance(300)))
+      const { port } = await bareServer((stream) => answer(stream, ''))
+      const args = [...line.split(' '), `--endpoints=127.0.0.1:${silent},127.0.0.1:${port}`]
+      expect(await runWithFastPath(args, { clock })).toMatchObject({ code: 0, usedFullCli: true })
+    },
+  )
+
+  test.each([
+    ['REFUSED_STREAM', constants.NGHTTP2_REFUSED_STREAM, { code: 0, count: 2 }],
+    ['INTERNAL_ERROR', constants.NGHTTP2_INTERNAL_ERROR, { code: 1, count: 1 }],
+  ])(
+    'a write that is reset with %s is repeated only if that is safe',
+    async (_, reset, expected) => {
+      let count = 0
+      const { port } = await bareServer((stream) => {
+        if (++count === 1) stream.close(reset)
+        else answer(stream, '')
+      })
+      const { code } = await runWithFastPath(['put', 'k', 'v', `--endpoints=127.0.0.1:${port}`])
+      expect({ code, count }).toEqual(expected)
+    },
+  )
+
+  test('a write completes with trailers that span several frames', async () => {
+    const { port } = await bareServer((stream) => {
+      const headers = { ':status': 200, 'content-type': 'application/grpc' }
+      stream.respond(headers, { waitForTrailers: true })
+      const trailers = { 'x-proxy': '~'.repeat(20_000), 'grpc-status': '0' }
+      stream.on('wantTrailers', () => stream.sendTrailers(trailers))
+      stream.resume().end(Buffer.alloc(5))
+    })
+    const result = await runWithFastPath(['put', 'k', 'v', `--endpoints=127.0.0.1:${port}`])
+    expect(result).toEqual({ code: 0, stdout: 'OK\n', stderr: '', usedFullCli: false })
+  })
+
+  test('a refusal without a leader is tried again', async () => {
+    let count = 0
+    const { port } = await servePuts(async () => {
+      if (++count < 3) throw new RpcError(Status.unavailable, 'etcdserver: no leader')
+      return ok
+    })
+    const result = await runWithFastPath(['put', 'k', 'v', `--endpoints=127.0.0.1:${port}`])
+    expect(result).toEqual({ code: 0, stdout: 'OK\n', stderr: '', usedFullCli: true })
+    expect(count).toBe(3)
+  })
+
+  test('a server may have no table for headers', async () => {
+    const paths: unknown[] = []
+    const answerAll: Parameters<typeof bareServer>[0] = (stream, _index, headers) => {
+      paths.push(headers[':path'])
+      answer(stream, '')
+    }
+    const { port } = await bareServer(answerAll, { headerTableSize: 0 })
+    for (const line of ['get k', 'put k v']) {
+      const { code } = await runWithFastPath([...line.split(' '), `--endpoints=127.0.0.1:${port}`])
+      expect(code).toBe(0)
+    }
+    expect(paths).toEqual(['/etcdserverpb.KV/Range', '/etcdserverpb.KV/Put'])
+  })
+
+  test.each(['get k', 'put k v'])('`%s` where no etcd is fails as without it', async (line) => {
+    const web = await rawServer((socket) => socket.end('HTTP/1.1 400 Bad Request\r\n\r\n'))
+    const fullCliEnv = { ETCDCTL_COMMAND_TIMEOUT: '300ms' }
+    for (const port of [await deadPort(), web]) {
+      const words = [...line.split(' '), `--endpoints=127.0.0.1:${port}`]
+      const { code, stderr } = await run(words, { env: fullCliEnv, connection: 'real' })
+      expect(code).toBe(1)
+      expect(await runWithFastPath(words, { fullCliEnv })).toEqual({
+        code,
+        stdout: '',
+        stderr,
+        usedFullCli: true,
+      })
+    }
+  })
+
+  test('a write whose connection breaks is not sent again', async () => {
+    let count = 0
+    const { port } = await bareServer((stream) => {
+      count++
+      stream.session?.destroy()
+    })
+    const words = ['put', 'k', 'v', `--endpoints=127.0.0.1:${port}`]
+    const tool = await run(words, { connection: 'real' })
+    expect(await runWithFastPath(words)).toMatchObject({ code: tool.code, stderr: tool.stderr })
+    expect(tool.code).toBe(1)
+    expect(count).toBe(2)
+  })
+})

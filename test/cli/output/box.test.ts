@@ -1,0 +1,39 @@
+// cli-table3 and the streaming drawer give the same bytes, so a table looks the same at any size.
+import CliTable3 from 'cli-table3'
+import fc from 'fast-check'
+import { expect, test, vi } from 'vitest'
+import { boxTexts, libraryBox, streamedBox } from '../../../src/cli/output/box.js'
+import { loadPaint, noPaint } from '../../../src/cli/output/ink.js'
+
+const titles = ['KEY', 'HEALTH', 'ERROR']
+const unit = fc.constantFrom(...'ab |宽é\n', 'true', 'e\u0301', 'น้ำ', '👨\u200d👩\u200d👧', '🫠')
+const row = fc.array(fc.string({ unit, maxLength: 6 }), { minLength: 3, maxLength: 3 })
+const box = fc.record({
+  titles: fc.constant(titles),
+  rows: fc.array(row, { maxLength: 6 }),
+  isLeft: fc.array(fc.boolean(), { minLength: 3, maxLength: 3 }),
+})
+
+test.each([
+  ['ascii', false],
+  ['ascii', true],
+  ['unicode', false],
+  ['unicode', true],
+] as const)('both drawers give the same bytes: %s, colour %s', async (tableStyle, isColored) => {
+  const look = { tableStyle, paint: await loadPaint(isColored) }
+  const property = fc.property(box, (one) => {
+    expect([...streamedBox(one, look)].join('')).toBe(libraryBox(one, look))
+  })
+  fc.assert(property, { examples: [[{ titles, rows: [], isLeft: [true, false, false] }]] })
+})
+
+test.each([
+  [50, 1],
+  [51, 0],
+])('%i rows call cli-table3 %i times', (length, calls) => {
+  using draw = vi.spyOn(CliTable3.prototype, 'toString')
+  const rows = Array.from({ length }, () => ['a', 'true', ''])
+  const texts = [...boxTexts({ titles, rows, isLeft: [] }, { tableStyle: 'ascii', paint: noPaint })]
+  expect(texts.join('').split('\n')).toHaveLength(length + 5)
+  expect(draw).toHaveBeenCalledTimes(calls)
+})

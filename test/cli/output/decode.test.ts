@@ -1,0 +1,109 @@
+// --decode: what values say, as rows and as lines; and a whole cluster's objects out of a backup.
+import { readFileSync } from 'node:fs'
+import path from 'node:path'
+import { describe, expect, test } from 'vitest'
+import { decodedText, decodedValue, decodingWith } from '../../../src/cli/output/decode.js'
+import { formatFor } from '../../../src/cli/output/format.js'
+import type { FormatSettings } from '../../../src/cli/output/result.js'
+import { RangeResponse } from '../../../src/protocol/etcd/gen/rpc.js'
+import { bytes } from '../../support/bytes.js'
+import { run } from '../framework/run.js'
+
+const fixtures = path.join(import.meta.dirname, '../../../fixtures/kubernetes')
+
+test.each([
+  ['JSON', '{"a":[1,12345678901234567890,{}]}', { a: [1, 12345678901234567890n, {}] }],
+  ['a number is a text', '80', undefined],
+  ['broken JSON is a text', '{"a":', undefined],
+  ['text', 'a: 1\n', undefined],
+  ['bytes', '\0\xff', undefined],
+  [
+    'encrypted',
+    'k8s:enc:aescbc:v1:key1:\0\xff',
+    'encrypted by Kubernetes: provider aescbc v1, key key1',
+  ],
+  [
+    'a kind that is not built in',
+    'k8s\0\n\x0b\n\x02v9\x12\x05Gizmo',
+    { apiVersion: 'v9', kind: 'Gizmo' },
+  ],
+])('%s', (_what, value, expected) => {
+  expect(decodedValue(bytes(value))).toEqual(expected)
+})
+
+test('keys that are not printable are escaped on a terminal, with --decode alone', async () => {
+  const kvs = [{ key: bytes('/a\x1b[2J'), value: bytes('text') }]
+  const response = RangeResponse.fromPartial({ kvs })
+  const message = Buffer.from(RangeResponse.encode(response).finish())
+  const printed = async (settings: Partial<FormatSettings>): Promise<string[]> => {
+    const all = { hex: false, tableStyle: 'ascii', color: false, isTerminal: true } as const
+    const format = await formatFor('simple', { ...all, ...settings })
+    const pieces = [...format.range({ valuesOnly: false }).add(message)]
+    const { stdout } = format.print({ kind: 'get', response })
+    return [Buffer.concat(pieces).toString(), Buffer.from(stdout).toString()]
+  }
+  const raw = '/a\x1b[2J\ntext\n'
+  const escaped = '"/a\\x1b[2J"\ntext\n'
+  expect(await printed({ decodedText: decodingWith([]).text })).toEqual([escaped, escaped])
+  expect(await printed({ decodedText: decodingWith([]).text, isTerminal: false })).toEqual([
+    raw,
+    raw,
+  ])
+  expect(await printed({})).toEqual([raw, raw])
+})
+
+describe('for a person', () => {
+  test.each([
+    [
+      '{"a":[1,12345678901234567890],"b":{}}',
+      '{\n  "a": [\n    1,\n    12345678901234567890\n  ],\n  "b": {}\n}\n',
+    ],
+    ['two\nlines', 'two\nlines\n'],
+    ['ended\n', 'ended\n'],
+    ['', '\n'],
+    [
+      'abc\0\xff\x1b[31mred, and more',
+      '00000000  61 62 63 00 ff 1b 5b 33  31 6d 72 65 64 2c 20 61  |abc...[31mred, a|\n' +
+        '00000010  6e 64 20 6d 6f 72 65                              |nd more|\n',
+    ],
+  ])('%j', (value, expected) => {
+    expect(decodedText(bytes(value))).toBe(expected)
+  })
+})
+
+const snapshot = ['--snapshot', path.join(fixtures, 'cluster.db')]
+
+test('all objects of a cluster, out of its backup', async () => {
+  const recorded = readFileSync(path.join(fixtures, 'cluster.jsonl'), 'utf8').trimEnd().split('\n')
+  const { stdout } = await run([
+    'get',
+    '/registry/',
+    '--prefix',
+    '--decode',
+    '-w',
+    'jsonl',
+    ...snapshot,
+  ])
+  const printed = new Map<string, unknown>()
+  for (const line of stdout.toString().trimEnd().split('\n')) {
+    const { key, value } = JSON.parse(line)
+    printed.set(key, value)
+  }
+  expect(recorded.length).toBe(196)
+  for (const line of recorded) {
+    const { key, object } = JSON.parse(line)
+    expect(printed.get(key), key).toEqual(object)
+  }
+})
+
+test('an object as kubectl prints it; json keeps the shape of etcdctl', async () => {
+  const key = '/registry/configmaps/default/hello'
+  const { stdout } = await run(['get', key, '--decode', ...snapshot])
+  expect(stdout.toString()).toMatch(
+    /^\/registry\/configmaps\/default\/hello\napiVersion: v1\ndata:\n {2}app.yaml: \|\n {4}a: 1\n/,
+  )
+  const [decoded, plain] = await Promise.all(
+    [['--decode'], []].map((flags) => run(['get', key, '-w', 'json', ...flags, ...snapshot])),
+  )
+  expect(decoded?.stdout).toEqual(plain?.stdout)
+})

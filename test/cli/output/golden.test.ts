@@ -1,0 +1,91 @@
+// Every kind of result in every format, as text files to be read: fixtures/golden/output/KIND.txt.
+// UPDATE_GOLDEN=1 rewrites them; read each changed line before it is committed.
+import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { createRequire } from 'node:module'
+import path from 'node:path'
+import { expect, test } from 'vitest'
+import { formatFor } from '../../../src/cli/output/format.js'
+import { type FormatName, formatNames, type Result } from '../../../src/cli/output/result.js'
+import { checkout } from '../../support/program.js'
+import { samples } from './samples.js'
+
+const folder = new URL('../../../fixtures/golden/output/', import.meta.url)
+const isUpdate = process.env.UPDATE_GOLDEN === '1'
+
+type LoadFormat = typeof formatFor
+
+/** Returns `formatFor` from the build, loaded as the command loads it. */
+function builtFormatFor(): LoadFormat {
+  const chunks = path.join(checkout, 'dist/cli')
+  const { chooseLoader } = createRequire(import.meta.url)(
+    path.join(checkout, 'bin/chunk-loader.js'),
+  )
+  const load = chooseLoader(chunks)
+  const names = readdirSync(chunks).filter((name) => name.startsWith('format-'))
+  return names.map((name) => load(`./${name}`).formatFor).find((found) => found !== undefined)
+}
+
+async function textOf(
+  load: LoadFormat,
+  result: Result,
+  name: FormatName,
+  hex: boolean,
+): Promise<string> {
+  const format = await load(name, { hex, tableStyle: 'ascii', color: false })
+  try {
+    const { stdout, stderr = '' } = format.print(result)
+    const errors = stderr.replace(/^(?=.)/gm, '(stderr) ')
+    const end = String(format.end?.().stdout ?? '')
+    return (name === 'protobuf' ? hexLines(Buffer.from(stdout)) : String(stdout)) + end + errors
+  } catch (error) {
+    if (error instanceof Error && error.name === 'UnsupportedFormatError')
+      return `Error: ${error.message}\n`
+    throw error
+  }
+}
+
+const hexLines = (bytes: Buffer): string =>
+  bytes.toString('hex').replace(/.{64}|.+$/g, (line) => `${line.replace(/..(?!$)/g, '$& ')}\n`)
+
+/** The forms of one result, each under a heading; --hex only where it changes something. */
+async function pageOf(load: LoadFormat, title: string, result: Result): Promise<string> {
+  const sections: string[] = []
+  for (const name of formatNames) {
+    const text = await textOf(load, result, name, false)
+    sections.push(`--- ${title}, ${name}\n${text}`)
+    const hex = await textOf(load, result, name, true)
+    if (hex !== text) sections.push(`--- ${title}, ${name} --hex\n${hex}`)
+  }
+  return sections.join('')
+}
+
+async function goldenText(load: LoadFormat, kind: string): Promise<string> {
+  const pages: string[] = []
+  for (const [title, result] of Object.entries(samples[kind as keyof typeof samples])) {
+    pages.push(await pageOf(load, title, result as Result))
+  }
+  return pages.join('')
+}
+
+test.each(Object.keys(samples))('%s prints what its golden file holds', async (kind) => {
+  const file = new URL(`${kind}.txt`, folder)
+  const text = await goldenText(formatFor, kind)
+  if (isUpdate) writeFileSync(file, text)
+  expect(existsSync(file) ? readFileSync(file, 'utf8') : '').toBe(text)
+})
+
+test.each(Object.keys(samples))('%s prints the same in the build', async (kind) => {
+  const expected = readFileSync(new URL(`${kind}.txt`, folder), 'utf8')
+  expect(await goldenText(builtFormatFor(), kind)).toBe(expected)
+})
+
+test('an unknown name is refused, and names are exact', async () => {
+  for (const name of ['', 'JSON', 'yml', 'tables', 'Simple']) {
+    const formatting = formatFor(name, { hex: false, tableStyle: 'ascii', color: false })
+    await expect(formatting).rejects.toMatchObject({
+      name: 'UnsupportedFormatError',
+      message: 'unsupported output format',
+      exitCode: 4,
+    })
+  }
+})

@@ -1,0 +1,52 @@
+// What has changed on a large level: found little by little, and no longer than somebody waits.
+import { expect, test } from 'vitest'
+import { changedRows } from '../../../../src/cli/ui/model/rows.js'
+import { newPair } from '../../../../src/data/keyspace/pairs.js'
+import type { Source } from '../../../../src/data/keyspace/source.js'
+import type { Pair } from '../../../../src/protocol/etcd/pair.js'
+import { newManualClock } from '../../../support/manual-clock.js'
+
+/** Ten batches of a hundred keys, each of which takes a second. */
+function slowSource(valueAt: (index: number) => string) {
+  const clock = newManualClock()
+  const seen = { batches: 0 }
+  const source: Pick<Source, 'timeline' | 'pairs' | 'get' | 'revision'> = {
+    timeline: {},
+    async *pairs() {
+      for (; seen.batches < 10; seen.batches++) {
+        clock.advance(1000)
+        yield Array.from({ length: 100 }, (_, at): Pair => {
+          const index = 100 * seen.batches + at
+          const key = Buffer.from(`/a/${String(index).padStart(4, '0')}`)
+          return newPair({ key, value: Buffer.from(valueAt(index)) })
+        })
+      }
+    },
+    get: async () => [],
+    revision: async () => 7,
+  }
+  return { source, seen, clock }
+}
+
+const asked = { prefix: '/a/', at: '5', after: undefined }
+
+test('few changes among many keys come as they are found, and the others are counted', async () => {
+  const [older, now] = [slowSource(() => 'x'), slowSource((at) => (at % 600 === 50 ? 'y' : 'x'))]
+  const told: [lookedAt: number, keys: string[], hasMore: boolean][] = []
+  const sources = { older: older.source, now: now.source }
+  for await (const { lookedAt, rows, hasMore } of changedRows(sources, asked, now.clock)) {
+    told.push([lookedAt, rows.map(({ key }) => key), hasMore])
+  }
+  expect(told[0]).toEqual([100, ['/a/0050'], true])
+  expect(told[5]).toEqual([600, ['/a/0050'], true])
+  expect(told.at(-1)).toEqual([1000, ['/a/0050', '/a/0650'], false])
+})
+
+test('whoever goes on ends the reading', async () => {
+  const [older, now] = [slowSource(() => 'x'), slowSource(() => 'x')]
+  const sources = { older: older.source, now: now.source }
+  for await (const { lookedAt } of changedRows(sources, asked, now.clock)) {
+    if (lookedAt >= 300) break
+  }
+  expect(now.seen.batches).toBeLessThan(5)
+})

@@ -1,0 +1,60 @@
+// The page of `tsctl ui` while a cluster loses its members.
+import type { Browser } from 'playwright-core'
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import { type RunningCluster, startCluster } from '../../../../src/sdk/test-server/cluster.js'
+import { describeWithBrowser, startBrowser } from '../../../support/browser.js'
+import { type PageServer, startPageServer } from '../../../support/page-server.js'
+import { allowSlowTests } from '../../../support/timeouts.js'
+
+allowSlowTests()
+
+describeWithBrowser('a cluster', () => {
+  let cluster: RunningCluster
+  let served: PageServer
+  let browser: Browser
+
+  beforeAll(async () => {
+    cluster = await startCluster()
+    const etcd = await cluster.etcd()
+    await etcd.put('/app/mode', 'live')
+    served = await startPageServer(['ui'], { ETCDCTL_ENDPOINTS: cluster.endpoints.join(',') })
+    browser = await startBrowser()
+  })
+  afterAll(async () => {
+    await browser?.close()
+    await served?.[Symbol.asyncDispose]()
+    await cluster?.[Symbol.asyncDispose]()
+  })
+
+  test('that loses a member says so; without a majority its keys are still read', async () => {
+    const page = await browser.newPage()
+    await page.goto(served.address)
+    await page.getByText('live', { exact: true }).first().waitFor()
+    await page.getByRole('button', { name: 'Cluster' }).click()
+    await page.getByRole('heading', { name: '3 of 3 members healthy' }).waitFor()
+    await page.getByText('checks are fine').waitFor()
+    // On a busy machine doctor rightly finds a read or a write slow.
+    const steps = await page.locator('.finding b').allTextContents()
+    expect(steps.filter((step) => step !== 'read' && step !== 'write')).toEqual([])
+    expect(await page.getByText('Nothing to do').isVisible()).toBe(steps.length === 0)
+    const leader = await cluster.leader()
+    const followers = cluster.members.filter((member) => member !== leader)
+    await followers[0]?.kill()
+    await page.getByRole('heading', { name: '2 of 3 members' }).waitFor()
+    await page
+      .getByRole('row', { name: followers[0]?.name ?? '' })
+      .locator('.bad')
+      .first()
+      .waitFor()
+    await page.locator('.finding', { hasText: followers[0]?.name ?? '' }).waitFor()
+
+    await followers[1]?.kill()
+    await page.getByRole('heading', { name: 'no majority' }).waitFor()
+    await page.getByRole('button', { name: 'Keys' }).click()
+    await page.getByText('as at').waitFor()
+    await page.reload()
+    await page.getByRole('option', { name: /mode live/ }).waitFor()
+    const { rows } = await served.ask('rows', { prefix: '', after: undefined, at: undefined })
+    expect(rows.map(({ key }) => key)).toEqual(['/app/mode'])
+  })
+})

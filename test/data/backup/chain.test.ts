@@ -1,0 +1,372 @@
+// chain.test.ts: what was written to a backup is read again, whatever happened in between.
+import { readFileSync } from 'node:fs'
+import fc from 'fast-check'
+import { expect, test } from 'vitest'
+import { BucketStore } from '../../../src/data/backup/bucket-store.js'
+import { lastFile, readChain } from '../../../src/data/backup/chain.js'
+import { encodeFrame, frameKind } from '../../../src/data/backup/frames.js'
+import { compactedBy, momentAt, momentRecords } from '../../../src/data/backup/moment.js'
+import { changeBlocks, encodeRecord } from '../../../src/data/backup/records.js'
+import { folderStore, SecondWriterError, type Store } from '../../../src/data/backup/store.js'
+import { ChainWriter, LostWritesError } from '../../../src/data/backup/writer.js'
+import { backupSource } from '../../../src/data/keyspace/backup.js'
+import { KeyReader } from '../../../src/data/snapshot/key-reader.js'
+import { systemClock } from '../../../src/platform/clock.js'
+import { FakeBucket } from '../../support/fake-bucket.js'
+import { FakeFiles, PowerFailure, seededRandom } from '../../support/fake-files.js'
+import { addSnapshot, change, changesFrom, textsOf } from './changes.js'
+import '../../support/seed.js'
+
+const history = 'h1'
+const cluster = 'c1'
+
+async function newStore(seed = 1): Promise<{ files: FakeFiles; store: Store }> {
+  const files = new FakeFiles({ random: seededRandom(seed) })
+  await files.makeDir('/backup')
+  await files.syncDir('/')
+  return { files, store: folderStore('/backup', files) }
+}
+
+const writerOf = async (store: Store): Promise<ChainWriter> =>
+  new ChainWriter(store, await readChain(store), () => 1_000)
+
+async function contentAt(store: Store, revision: number): Promise<string[] | undefined> {
+  const moment = momentAt(await readChain(store), { history, revision })
+  if (moment === undefined) return undefined
+  const records = await momentRecords(store, moment)
+  try {
+    return await textsOf(records)
+  } finally {
+    await records.close()
+  }
+}
+
+test('a frame is what the manual says', () => {
+  const time = Date.parse('2026-12-23T14:05:00Z')
+  const [put] = changesFrom(2, 'a=b')
+  const frame = put && encodeFrame(frameKind.changes, time, encodeRecord(put, 0))
+  const manual = readFileSync('docs/formats.md', 'utf8')
+  const shown = /^(28000000 6d640553 [\s\S]*?)```/m.exec(manual)?.[1] ?? ''
+  const bytes = [...shown.matchAll(/^(?:[0-9a-f]+ )+/gm)].join('').replaceAll(' ', '')
+  expect(Buffer.concat(frame ?? []).toString('hex')).toBe(bytes)
+})
+
+test('a moment is the last snapshot before it and the changes since', async () => {
+  const { store } = await newStore()
+  const writer = await writerOf(store)
+  await writer.begin({ history, cluster, after: 3 })
+  await writer.append(changesFrom(4, 'a=4'), { isWhole: true })
+  const first = await addSnapshot(writer, { 2: 'a=2', 3: 'b=3', 4: 'a=4' })
+  await writer.append(changesFrom(5, 'b', 'c=6'), { isWhole: true })
+  await writer.begin({ history, cluster, after: 6, snapshot: first })
+  await writer.append(changesFrom(7, 'a=7', 'a=8'), { isWhole: true })
+  const second = await addSnapshot(writer, { 6: 'c=6', 8: 'a=8' }, { compacted: 8 })
+  await writer.begin({ history, cluster, after: 8, snapshot: second })
+  await writer.append(changesFrom(9, 'd=9'), { isWhole: true })
+  await writer.close()
+
+  expect(await contentAt(store, 1)).toEqual([])
+  expect(await contentAt(store, 3)).toEqual(['2 a=2', '3 b=3'])
+  const all = ['2 a=2', '3 b=3', '4 a=4', '5 b', '6 c=6', '7 a=7']
+  expect(await contentAt(store, 7)).toEqual(all)
+  expect(await contentAt(store, 9)).toEqual(['6 c=6', '8 a=8', '9 d=9'])
+  expect(await contentAt(store, 10)).toBeUndefined()
+
+  await store.remove(second.file)
+  expect(await contentAt(store, 9)).toEqual([...all, '8 a=8', '9 d=9'])
+  expect((await readChain(store)).problems).toHaveLength(1)
+})
+
+test('values are read from the file that has them, however near others seem to be', async () => {
+  const { store } = await newStore()
+  const writer = await writerOf(store)
+  const snapshot = await addSnapshot(writer, { 2: 'a=2', 3: 'b=3' })
+  await writer.begin({ history, cluster, after: 3, snapshot })
+  await writer.append(changesFrom(4, 'c=4'), { isWhole: true })
+  await writer.begin({ history, cluster, after: 4 })
+  await writer.append(changesFrom(5, 'd=5'), { isWhole: true })
+  await writer.close()
+  const moment = momentAt(await readChain(store), { history, revision: 5 })
+  const records = moment && (await momentRecords(store, moment))
+  const all = { from: Buffer.alloc(0), end: undefined }
+  const texts: string[] = []
+  if (records !== undefined) {
+    for await (const pairs of new KeyReader(records, 5).pairs(all, { withValues: true })) {
+      texts.push(...pairs.map(({ key, value }) => `${key}=${value}`))
+    }
+    await records.close()
+  }
+  expect(texts).toEqual(['a=2', 'b=3', 'c=4', 'd=5'])
+})
+
+test('a moment is compacted as the cluster was by then', async () => {
+  const { store } = await newStore()
+  const writer = await writerOf(store)
+  const hear = async (revision: number, compacted: number) => {
+    const heard = { time: 1_000 * revision, revision, compacted }
+    await writer.heard(heard)
+    return heard
+  }
+  const snapshot = await addSnapshot(writer, {})
+  await writer.begin({ history, cluster, after: 1, snapshot })
+  await writer.append(changesFrom(2, 'a=1', 'b=1', 'c=1'), { isWhole: true })
+  await hear(3, 2)
+  const heard = await hear(5, 4)
+  await writer.append(changesFrom(5, 'a=2'), { isWhole: true })
+  await writer.begin({ history, cluster, after: 5, heard })
+  await writer.append(changesFrom(6, 'b=2', 'c=2'), { isWhole: true })
+  await hear(7, 6)
+  await writer.close()
+  const chain = await readChain(store)
+  const compacted = [2, 3, 4, 5, 6, 7].map((revision) => {
+    const moment = momentAt(chain, { history, revision })
+    return moment && compactedBy(store, moment)
+  })
+  expect(await Promise.all(compacted)).toEqual([-1, 2, 2, 4, 4, 6])
+})
+
+test('the last changes are read without earlier ones, also if a revision is a large one', async () => {
+  const { files, store } = await newStore()
+  const writer = await writerOf(store)
+  await writer.begin({ history, cluster, after: 1 })
+  // The fourth revision is longer than what is read at a time.
+  const counts = [3, 1, 2, 9, 1, 1, 4, 1]
+  for (const [at, count] of counts.entries()) {
+    const changes = Array.from({ length: count }, () => change(at + 2, 'a', 'x'.repeat(300_000)))
+    await writer.append(changes, { isWhole: true })
+  }
+  await writer.close()
+  const file = lastFile(await readChain(store))
+  if (file === undefined) throw new Error('there is no file')
+  const countAfter = async (after: number): Promise<number> => {
+    let count = 0
+    for await (const block of changeBlocks(store, file, { after, place: 0 })) count += block.count
+    return count
+  }
+  for (let at = 0; at <= counts.length; at++) {
+    const later = counts.slice(at).reduce((sum, count) => sum + count, 0)
+    expect(await countAfter(at + 1)).toBe(later)
+  }
+  files.counts.reads = 0
+  expect(await countAfter(counts.length)).toBe(1)
+  expect(files.counts.reads).toBeLessThan(3)
+})
+
+test('changes that nobody has part two runs', async () => {
+  const { store } = await newStore()
+  const writer = await writerOf(store)
+  const first = await addSnapshot(writer, { 2: 'a=2' })
+  await writer.begin({ history, cluster, after: 2, snapshot: first })
+  await writer.append(changesFrom(3, 'a=3'), { isWhole: true })
+  await writer.begin({ history, cluster, after: 9 })
+  const second = await addSnapshot(writer, { 8: 'b=8', 9: 'a=9' }, { compacted: 8 })
+  await writer.begin({ history, cluster, after: 9, snapshot: second })
+  await writer.close()
+
+  const { runs, problems } = await readChain(store)
+  expect([runs.length, problems]).toEqual([2, []])
+  const found = await Promise.all([3, 4, 7, 8, 9].map((revision) => contentAt(store, revision)))
+  const third = ['2 a=2', '3 a=3']
+  expect(found).toEqual([third, undefined, undefined, ['8 b=8'], ['8 b=8', '9 a=9']])
+})
+
+test('a missing file is a hole, and told', async () => {
+  const { store } = await newStore()
+  const writer = await writerOf(store)
+  const snapshot = await addSnapshot(writer, { 2: 'a=2' })
+  await writer.begin({ history, cluster, after: 2, snapshot })
+  for (const after of [3, 4]) {
+    await writer.append(changesFrom(after, `a=${after}`), { isWhole: true })
+    await writer.begin({ history, cluster, after })
+  }
+  await writer.close()
+  const [, , middle = ''] = (await store.list()).map(({ name }) => name)
+  await store.remove(middle)
+  const { problems } = await readChain(store)
+  expect(problems).toEqual([expect.stringContaining(`${middle}, which`)])
+  expect(await contentAt(store, 3)).toEqual(['2 a=2', '3 a=3'])
+  expect(await contentAt(store, 4)).toBeUndefined()
+})
+
+test('two writers notice each other before they write to the same file', async () => {
+  const { store } = await newStore()
+  const [one, other] = [await writerOf(store), await writerOf(store)]
+  await one.begin({ history, cluster, after: 1 })
+  await expect(other.begin({ history, cluster, after: 1 })).rejects.toThrow(SecondWriterError)
+})
+
+test('what a lifecycle rule has deleted is named', async () => {
+  const bucket = new FakeBucket({ random: seededRandom(1) })
+  const { signal } = new AbortController()
+  const uploading = { clock: systemClock, everyMs: 60_000, signal, tell: () => {} }
+  const opened = () => new BucketStore(bucket.user(), 'prod', uploading)
+  const writer = await writerOf(opened())
+  const snapshot = await addSnapshot(writer, { 2: 'a=2' })
+  await writer.begin({ history, cluster, after: 2, snapshot })
+  for (const revision of [3, 4, 5]) {
+    await writer.append(changesFrom(revision, `a=${revision}`), { isWhole: true })
+    await writer.sync()
+  }
+  const part = [...bucket.objects.keys()].at(-2) ?? ''
+  const content = bucket.objects.get(part) ?? Buffer.alloc(0)
+  const reason = 'is missing (a lifecycle rule of the bucket may have deleted it)'
+  bucket.objects.delete(part)
+  const missing = `${part.replace('prod/', '')} ${reason}`
+  expect((await readChain(opened())).problems).toEqual([missing])
+
+  bucket.objects.set(part, content)
+  await (await writerOf(opened())).begin({ history, cluster, after: 5 })
+  bucket.objects.delete(part)
+  expect((await readChain(opened())).problems[0]).toBe(missing)
+  await expect(contentAt(opened(), 5)).rejects.toThrow(`the rest ${reason}`)
+
+  bucket.objects.delete(`prod/${snapshot.file}`)
+  const machine = { files: new FakeFiles({ random: seededRandom(1) }), clock: systemClock }
+  const reading = backupSource(
+    { ...machine, bucket: async () => bucket.user() },
+    { path: 's3://fake/prod' },
+  )
+  await expect(reading).rejects.toThrow(new RegExp(`${snapshot.file}, which .* names, is missing`))
+})
+
+test('a byte that has changed is damage, and no other changes', async () => {
+  const { files, store } = await newStore()
+  const writer = await writerOf(store)
+  const snapshot = await addSnapshot(writer, { 2: 'a=2' })
+  await writer.begin({ history, cluster, after: 2, snapshot })
+  await writer.append(changesFrom(3, 'a=3', 'a=4'), { isWhole: true })
+  await writer.begin({ history, cluster, after: 4 })
+  await writer.close()
+  const [, { name = '', size = 0 } = {}] = await store.list()
+  const handle = await files.open(`/backup/${name}`, 'write')
+  await handle.write([Buffer.from('5')], size - 1)
+  await handle.close()
+  await expect(contentAt(store, 4)).rejects.toThrow(`backup /backup/${name} at`)
+})
+
+test('a file that was cut, and one of a later format, are told', async () => {
+  const { files, store } = await newStore()
+  const writer = await writerOf(store)
+  const snapshot = await addSnapshot(writer, { 2: 'a=2' })
+  await writer.begin({ history, cluster, after: 2, snapshot })
+  await writer.append(changesFrom(3, 'a=3', 'a=4'), { isWhole: true })
+  await writer.begin({ history, cluster, after: 4 })
+  const [, { name = '', size = 0 } = {}] = await store.list()
+  const handle = await files.open(`/backup/${name}`, 'write')
+  await handle.truncate(size - 1)
+  await handle.close()
+  expect((await readChain(store)).problems).toEqual([`${name} has ${size - 1} bytes of ${size}`])
+  await expect(contentAt(store, 4)).rejects.toThrow(`backup /backup/${name} at`)
+  const header = Buffer.from(JSON.stringify({ format: 2, history, cluster, after: 4 }))
+  const later = await writer.create('changes')
+  await later.append(encodeFrame(frameKind.begin, 0, [header]))
+  await later.close()
+  await writer.close()
+  await expect(readChain(store)).rejects.toThrow('was written by a newer tsctl')
+})
+
+const newBucket = async (seed: number) => {
+  const files = new FakeBucket({ random: seededRandom(seed) })
+  const signal = new AbortController().signal
+  const uploading = { clock: systemClock, everyMs: 1, signal, tell: () => {} }
+  const store = (): Store => {
+    files.kill()
+    return new BucketStore(files.user(), 'backup', uploading)
+  }
+  return { files, store }
+}
+
+const newFolder = async (seed: number) => {
+  const { files, store } = await newStore(seed)
+  return { files, store: () => store }
+}
+
+const places = [
+  { what: 'a folder', newPlace: newFolder },
+  { what: 'a bucket', newPlace: newBucket },
+]
+
+test.each(places)('what was synced to $what outlasts a kill, once and in order', async (place) => {
+  const kinds = ['append', 'part', 'sync', 'syncs', 'begin', 'snapshot', 'reopen']
+  const steps = fc.array(fc.constantFrom(...kinds), { minLength: 5, maxLength: 40 })
+  await fc.assert(
+    fc.asyncProperty(steps, fc.nat(120), fc.nat(), async (names, changesLeft, seed) => {
+      const { files, store: reopened } = await place.newPlace(seed)
+      const model = await written(reopened, ['snapshot', 'begin'])
+      files.powerFailsAfter(changesLeft)
+      const { revision, synced } = await written(reopened, names, model)
+      files.crash()
+      const store = reopened()
+      const chain = await readChain(store)
+      expect(chain.problems).toEqual([])
+      const last = chain.runs.at(-1)?.files.at(-1)?.last ?? 0
+      expect(last).toBeGreaterThanOrEqual(synced)
+      expect(last).toBeLessThanOrEqual(revision)
+      const expected = Array.from({ length: last - 1 }, (_, at) => `${at + 2} k=${at + 2}`)
+      const texts = (await contentAt(store, last)) ?? []
+      expect([...new Set(texts)]).toEqual(expected)
+      // It goes on from there.
+      await written(() => store, ['append', 'sync'], { revision: last, synced: last })
+      expect((await contentAt(store, last + 1))?.at(-1)).toBe(`${last + 1} k=${last + 1}`)
+    }),
+    { numRuns: 60 },
+  )
+})
+
+interface Model {
+  /** The last that was written. */
+  revision: number
+  /** The last that has to be there. */
+  synced: number
+}
+
+/** Does what a follower does, in any order, until there is no power. */
+async function written(
+  reopened: () => Store,
+  steps: readonly string[],
+  { revision, synced }: Model = { revision: 1, synced: 1 },
+): Promise<Model> {
+  const values = (): Record<number, string> =>
+    Object.fromEntries(Array.from({ length: revision - 1 }, (_, at) => [at + 2, `k=${at + 2}`]))
+  try {
+    let writer = await writerOf(reopened())
+    const begin = (more = {}) => writer.begin({ history, cluster, after: revision, ...more })
+    const append = () => {
+      revision++
+      return writer.append(changesFrom(revision, `k=${revision}`), { isWhole: true })
+    }
+    await begin()
+    for (const step of steps) {
+      if (step === 'append') await append()
+      else if (step === 'syncs') {
+        // Enough to be merged.
+        for (let count = 0; count < 20; count++) {
+          await append()
+          await writer.sync()
+          synced = revision
+        }
+      } else if (step === 'part') {
+        revision++
+        const changes = changesFrom(revision, `k=${revision}`)
+        await writer.append(changes, { isWhole: false })
+        await writer.append(changes, { isWhole: true })
+      } else if (step === 'snapshot') {
+        const snapshot = await addSnapshot(writer, values())
+        await begin({ snapshot })
+      } else if (step === 'begin') await begin()
+      else if (step === 'sync') await writer.sync()
+      else {
+        const store = reopened()
+        writer = await writerOf(store)
+        // What was not synced may be gone, and would come again.
+        revision = lastFile(await readChain(store))?.last ?? 1
+        await begin()
+      }
+      if (!['append', 'part', 'reopen'].includes(step)) synced = revision
+    }
+  } catch (error) {
+    const cause = error instanceof LostWritesError ? error.cause : error
+    if (!(cause instanceof PowerFailure)) throw error
+  }
+  return { revision, synced }
+}

@@ -1,0 +1,62 @@
+// What comes in pieces is on disk as far as it is complete.
+import { expect, test } from 'vitest'
+import { BucketStore } from '../../../src/data/backup/bucket-store.js'
+import { readChain } from '../../../src/data/backup/chain.js'
+import { Journal } from '../../../src/data/backup/journal.js'
+import { folderStore } from '../../../src/data/backup/store.js'
+import { systemClock } from '../../../src/platform/clock.js'
+import { systemRandom } from '../../../src/platform/random.js'
+import type { Change } from '../../../src/protocol/etcd/pair.js'
+import { FakeBucket } from '../../support/fake-bucket.js'
+import { FakeFiles, seededRandom } from '../../support/fake-files.js'
+import { changesFrom } from './changes.js'
+
+test('parts of a revision count when the next one comes, and a hole is noticed', async () => {
+  const files = new FakeFiles({ random: seededRandom(1) })
+  await files.makeDir('/backup')
+  const store = folderStore('/backup', files)
+  const { signal } = new AbortController()
+  const parts = { store, signal, clock: systemClock, random: systemRandom, tell: () => {} }
+  const journal = await Journal.open(parts)
+  await journal.goOn({ cluster: 'c', revision: 4, slack: 0 }, { isSame: false, hasAll: false })
+  const lastWritten = async () => (await readChain(store)).runs.at(-1)?.files.at(-1)?.last
+  const [five, six, seven, eight] = changesFrom(5, 'a=5', 'b=6', 'c=7', 'd=8')
+  const lastAfter = async (change: Change | undefined, isWhole: boolean) => {
+    await journal.write({ changes: change ? [change] : [], isWhole })
+    return [journal.place?.last, await lastWritten()]
+  }
+  expect(await lastAfter(five, true)).toEqual([5, 5])
+  expect(await lastAfter(six, false)).toEqual([5, 5])
+  expect(await lastAfter(six, true)).toEqual([6, 6])
+  expect(await lastAfter(seven, false)).toEqual([6, 6])
+  // Nothing more came of the seventh.
+  expect(await lastAfter(eight, true)).toEqual([8, 8])
+  const [later] = changesFrom(10, 'f=10')
+  await expect(lastAfter(later, true)).rejects.toThrow('revision 9 did not come, but 10')
+  await journal.close()
+})
+
+test('a backup in a bucket reaches as far as has gone up', async () => {
+  let send = (): void => {}
+  const clock: typeof systemClock = {
+    ...systemClock,
+    after(_delayMs, callback) {
+      send = callback
+      return { cancel: () => {} }
+    },
+  }
+  const parts = { clock, signal: new AbortController().signal, tell: () => {} }
+  const bucket = new FakeBucket({ random: seededRandom(1) }).user()
+  const store = new BucketStore(bucket, 'prod', { ...parts, everyMs: 5000 })
+  const journal = await Journal.open({ ...parts, store, random: systemRandom })
+  await journal.goOn({ cluster: 'c', revision: 4, slack: 0 }, { isSame: false, hasAll: false })
+  for (const [at, revision] of [5, 6].entries()) {
+    await journal.write({ changes: changesFrom(revision, 'a=1'), isWhole: true })
+    await journal.heard({ time: at, revision, compacted: 0 })
+    expect(journal.reach?.last).toBe([undefined, 5][at])
+    send()
+    while (journal.reach?.last !== revision) await new Promise(setImmediate)
+    expect(journal.reach.reached?.time).toBe(at)
+  }
+  await journal.close()
+})

@@ -1,0 +1,79 @@
+// Keys as names of files: every key comes back, and no name is one that a system refuses.
+import fc from 'fast-check'
+import { describe, expect, test } from 'vitest'
+import {
+  distinctName,
+  fileNames,
+  isNoKey,
+  keyOfNames,
+} from '../../../src/data/keyspace/file-names.js'
+
+const separator = Buffer.from('/')
+const level = { basis: Buffer.from('app/'), separator }
+
+test.each([
+  ['db/host', 'db/host'],
+  ['', '%empty'],
+  ['a//b/', 'a/%empty/b/%empty'],
+  ['.env', '%2Eenv'],
+  ['draft~', 'draft%7E'],
+  ['a.', 'a%2E'],
+  ['a:b*c', 'a%3Ab%2Ac'],
+  ['100%', '100%25'],
+  ['nul.txt', '%6Eul.txt'],
+  ['grün', 'grün'],
+  ['Größe/Ä', 'Grö%C3%9Fe/%C3%84'],
+  ['a\u0308', 'a%CC%88'],
+  ['%value', '%25value'],
+])('%s is at %s', (key, names) => {
+  expect(fileNames(Buffer.from(key), separator).join('/')).toBe(names)
+})
+
+test('the key that is named like the level has a name of its own', () => {
+  expect(fileNames(undefined, separator)).toEqual(['%value'])
+  expect(keyOfNames(['%value'], level)).toEqual(Buffer.from('app'))
+  expect(keyOfNames(['a', '%value'], level)).toEqual(Buffer.from('app/a'))
+  expect(keyOfNames(['%value'], { ...level, basis: Buffer.alloc(0) })).toBeUndefined()
+})
+
+const part = fc.oneof(
+  fc.string({ maxLength: 8, unit: 'binary' }).map((text) => Buffer.from(text)),
+  fc.uint8Array({ maxLength: 300 }).map((bytes) => Buffer.from(bytes)),
+  fc.constantFrom('', '.', '~', 'con', 'COM1.x', '%', '%41', '%more', 'A', 'a'.repeat(700)),
+)
+const anyKey = fc
+  .array(part, { minLength: 1, maxLength: 4 })
+  .map((parts) => Buffer.concat(parts.flatMap((one) => [separator, Buffer.from(one)]).slice(1)))
+
+test('every key comes back, also from a disk that takes letters apart', () => {
+  fc.assert(
+    fc.property(anyKey, (key) => {
+      const names = fileNames(key, separator)
+      const whole = Buffer.concat([level.basis, key])
+      expect(keyOfNames(names, level)).toEqual(whole)
+      expect(
+        keyOfNames(
+          names.map((one) => one.normalize('NFD')),
+          level,
+        ),
+      ).toEqual(whole)
+      for (const name of names) {
+        expect(name).toMatch(/^[^/<>:"\\|?*\p{Cc}]*[^/<>:"\\|?*\p{Cc}. ~]$/u)
+        expect(isNoKey(name)).toBe(false)
+        expect(Buffer.byteLength(name)).toBeLessThanOrEqual(150)
+      }
+    }),
+    { seed: 14, numRuns: 500 },
+  )
+})
+
+describe('a name that differs from another one in case alone', () => {
+  test.each([
+    ['app', 'App', '%61pp'],
+    ['aPP', 'aPp', 'aP%50'],
+    ['%2Ea', '%2EA', '%2E%61'],
+  ])('%s beside %s is %s', (name, other, expected) => {
+    expect(distinctName(name, other)).toBe(expected)
+    expect(keyOfNames([expected], level)).toEqual(keyOfNames([name], level))
+  })
+})

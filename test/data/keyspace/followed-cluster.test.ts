@@ -1,0 +1,192 @@
+// A moment of a backup is compared with the cluster by the keys that were changed in between. What
+// comes of it is what a comparison of all values finds, whatever has happened to either of them.
+import fc from 'fast-check'
+import { expect, test } from 'vitest'
+import type { Connection } from '../../../src/connection/connect.js'
+import { openEnd, prefixRange } from '../../../src/connection/key-range.js'
+import { finishedFiles, readChain } from '../../../src/data/backup/chain.js'
+import { writeIndex } from '../../../src/data/backup/key-index.js'
+import { folderStore } from '../../../src/data/backup/store.js'
+import { takeSnapshot } from '../../../src/data/backup/take-snapshot.js'
+import { ChainWriter } from '../../../src/data/backup/writer.js'
+import { backupSource } from '../../../src/data/keyspace/backup.js'
+import { clusterSource } from '../../../src/data/keyspace/cluster.js'
+import { differences } from '../../../src/data/keyspace/compare.js'
+import type { Compared, Source } from '../../../src/data/keyspace/source.js'
+import { systemClock as clock } from '../../../src/platform/clock.js'
+import { startEmbedded } from '../../support/embedded.js'
+import { FakeFiles, seededRandom } from '../../support/fake-files.js'
+import { write } from '../backup/writing.js'
+import { counting } from './counting.js'
+import { open } from './stores.js'
+
+const all = { key: openEnd, range_end: openEnd }
+const { signal } = new AbortController()
+
+/** Writes what a follower would write, when it is told to. */
+class Recorder {
+  readonly #files = new FakeFiles({ random: () => 0 })
+  /** Revisions that the backup has. */
+  readonly covered: number[] = []
+  readonly #store = folderStore('/backup', this.#files)
+  readonly #connection: Connection
+  #writer: ChainWriter | undefined
+  #last = 0
+
+  constructor(connection: Connection) {
+    this.#connection = connection
+  }
+
+  /** Begins a run: what was not recorded is lost. */
+  async begin(): Promise<void> {
+    await this.#files.makeDir('/backup')
+    this.#writer ??= new ChainWriter(this.#store, await readChain(this.#store), clock.wall)
+    const taking = { store: this.#store, connection: this.#connection, signal, wall: clock.wall }
+    const snapshot = await takeSnapshot(await this.#writer.create('db'), taking)
+    this.#last = snapshot.revision
+    this.covered.push(this.#last)
+    await this.#file({ snapshot })
+  }
+
+  async record(): Promise<void> {
+    const { kv, pastEvents } = this.#connection
+    const to = Number((await kv.range({ key: openEnd })).header?.revision)
+    if (to === this.#last) return
+    const span = { range: all, from: this.#last + 1, to, isLastKnown: true }
+    for await (const changes of pastEvents(span)) {
+      await this.#writer?.append(changes, { isWhole: true })
+    }
+    while (this.#last < to) this.covered.push(++this.#last)
+  }
+
+  /** Goes on in another file, and puts the keys of the last one in order. */
+  async nextFile(): Promise<void> {
+    await this.#file({})
+    const finished = finishedFiles((await readChain(this.#store)).runs).at(-1)
+    if (finished) await writeIndex(this.#store, finished, { from: this.#store, signal })
+  }
+
+  at(revision: number | undefined): Promise<Source> {
+    const parts = { files: this.#files, clock, bucket: () => Promise.reject(new Error()) }
+    return backupSource(parts, { path: '/backup', revision })
+  }
+
+  async #file(more: object): Promise<void> {
+    const { header } = await this.#connection.maintenance.status({})
+    const cluster = BigInt(header?.cluster_id ?? 0).toString(16)
+    await this.#writer?.begin({ history: 'h', cluster, after: this.#last, ...more })
+  }
+}
+
+async function found(sides: { before: Compared; after: Compared }, range = all) {
+  const texts: string[] = []
+  for await (const some of differences(sides, range)) {
+    texts.push(...some.map(({ key, before, after }) => `${key}: ${text(before)}, ${text(after)}`))
+  }
+  return texts
+}
+
+const text = (pair: { value: Buffer; modRevision: number } | undefined): string =>
+  pair === undefined ? '-' : `${pair.value}@${pair.modRevision}`
+
+/** The same source, with nothing to go by but its values. */
+const plain = (source: Compared): Compared => ({
+  timeline: {},
+  pairs: (range, options) => source.pairs(range, options),
+  get: (keys) => source.get(keys),
+})
+
+async function fill({ kv }: Connection): Promise<void> {
+  for (let part = 0; part < 10; part++) {
+    const keys = Array.from({ length: 120 }, (_, at) => Buffer.from(`k/${part}/${at}`))
+    await kv.txn({ success: keys.map((key) => ({ request_put: { key, value: key } })) })
+  }
+}
+
+test('a moment of a backup and its cluster differ in what all their values say', async () => {
+  await using server = await startEmbedded({ storage: 'memory' })
+  const connection = await open(server.endpoint)
+  const counted = counting(connection)
+  await fill(connection)
+  const step = fc.constantFrom(
+    'write',
+    'write',
+    'record',
+    'record',
+    'file',
+    'lease',
+    'gap',
+    'compact',
+  )
+  const steps = fc.array(step, { minLength: 5, maxLength: 20 })
+  const keysRead: number[] = []
+  await fc.assert(
+    fc.asyncProperty(steps, fc.nat(), async (happened, seed) => {
+      const random = seededRandom(seed)
+      const recorder = new Recorder(connection)
+      await recorder.begin()
+      let compacted = 0
+      const doStep = {
+        write: async () => {
+          for (let left = random(8); left > 0; left--) await write(connection, random)
+        },
+        record: () => recorder.record(),
+        file: () => recorder.nextFile(),
+        lease: async () => {
+          const { ID } = await connection.lease.leaseGrant({ TTL: '60' })
+          await connection.kv.put({ key: Buffer.from('k/leased'), value: openEnd, lease: ID })
+          if (random(2) === 0) await connection.lease.leaseRevoke({ ID })
+        },
+        gap: async () => {
+          await write(connection, random)
+          await recorder.begin()
+        },
+        compact: async () => {
+          compacted = recorder.covered.at(-1 - random(3)) ?? compacted
+          await connection.kv.compact({ revision: `${compacted}` }).catch(() => {})
+        },
+      }
+      for (const one of happened) await doStep[one]()
+      const pick = (): number => recorder.covered[random(recorder.covered.length)] ?? 0
+      const cluster = (to: Connection, revision?: number) =>
+        clusterSource({ connection: to, clock, call: {} }, { name: 'c', revision })
+      const [older, newer] = [await recorder.at(pick()), await recorder.at(pick())]
+      const past = pick()
+      const range = random(2) === 0 ? all : prefixRange(Buffer.from('k'))
+      const later = [
+        cluster(counted.connection),
+        cluster(connection, past < compacted ? undefined : past),
+        newer,
+      ]
+      for (const one of later) {
+        const [before, after] = random(2) === 0 ? [older, one] : [one, older]
+        const expected = await found({ before: plain(before), after: plain(after) }, range)
+        const read = counted.keysRead()
+        expect(await found({ before, after }, range)).toEqual(expected)
+        if (one === later[0]) keysRead.push(counted.keysRead() - read)
+      }
+    }),
+    { seed: 24, numRuns: 8 },
+  )
+  // Others had a gap, or a compaction behind the backup.
+  expect(keysRead.filter((count) => count < 100).length).toBeGreaterThan(2)
+  await connection.close()
+})
+
+test('a cluster that was restored has the same ID, and another history', async () => {
+  await using followed = await startEmbedded({ storage: 'memory' })
+  await using restored = await startEmbedded({ storage: 'memory' })
+  const connections = await Promise.all([followed, restored].map(({ endpoint }) => open(endpoint)))
+  const [connection, other] = connections as [Connection, Connection]
+  await Promise.all([fill(connection), fill(other)])
+  const recorder = new Recorder(connection)
+  await recorder.begin()
+  const put = ({ kv }: Connection, key: string) => kv.put({ key: Buffer.from(key) })
+  for (const key of ['k/a', 'k/b']) await put(connection, key)
+  for (const key of ['k/c', 'k/d', 'k/e']) await put(other, key)
+  await recorder.record()
+  const before = await recorder.at(recorder.covered[0])
+  const after = clusterSource({ connection: other, clock, call: {} }, { name: 'c' })
+  expect(await found({ before, after })).toEqual(['k/c: -, @12', 'k/d: -, @13', 'k/e: -, @14'])
+  for (const one of connections) await one.close()
+})

@@ -1,0 +1,68 @@
+// listed-keys.ts: a source that is a list of keys in memory, and counts how often it is read from.
+
+import { type KeyRange, openEnd } from '../../../src/connection/key-range.js'
+import type { Source } from '../../../src/data/keyspace/source.js'
+import { KeyValue } from '../../../src/protocol/etcd/gen/kv.js'
+import { Pair } from '../../../src/protocol/etcd/pair.js'
+
+export interface ListedKeys extends Pick<Source, 'pairs' | 'usage' | 'firstKeys'> {
+  readonly calls: number
+  readonly pairsRead: number
+}
+
+/**
+ * Each key has its own bytes for a value. Pages double from the first one on. One that is far away
+ * says what many ranges begin with.
+ */
+export function listedKeys(names: readonly string[], { isFar = false } = {}): ListedKeys {
+  const pairs = [...names].sort().map((name) => {
+    const key = Buffer.from(name, 'latin1')
+    const bytes = Buffer.from(KeyValue.encode(KeyValue.fromPartial({ key, value: key })).finish())
+    return new Pair(bytes, 0, bytes.length)
+  })
+  let calls = 0
+  let pairsRead = 0
+  /** How many keys lie before this one. */
+  const countBefore = (key: Buffer): number => {
+    let [low, high] = [0, pairs.length]
+    while (low < high) {
+      const middle = (low + high) >> 1
+      if (Buffer.compare(pairs[middle]?.key ?? key, key) < 0) low = middle + 1
+      else high = middle
+    }
+    return low
+  }
+  const within = ({ key, range_end: end }: KeyRange): Pair[] =>
+    pairs.slice(countBefore(key), end.equals(openEnd) ? undefined : countBefore(end))
+  const firstKeys: Source['firstKeys'] = async (ranges, max) => {
+    calls++
+    return ranges.map((range) => {
+      const inside = within(range)
+      pairsRead += Math.min(inside.length, max)
+      return { keys: inside.slice(0, max).map(({ key }) => key), hasMore: inside.length > max }
+    })
+  }
+  return {
+    ...(isFar && { firstKeys }),
+    get calls() {
+      return calls
+    },
+    get pairsRead() {
+      return pairsRead
+    },
+    async *pairs(range, { firstMax = 1000 } = {}) {
+      const inside = within(range)
+      for (let at = 0, size = firstMax; at < inside.length; at += size, size *= 2) {
+        calls++
+        const page = inside.slice(at, at + size)
+        pairsRead += page.length
+        yield page
+      }
+    },
+    async *usage(range) {
+      for await (const page of this.pairs(range)) {
+        yield page.map(({ key }) => ({ key, sizeBytes: 1 }))
+      }
+    },
+  }
+}

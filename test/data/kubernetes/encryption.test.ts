@@ -1,0 +1,72 @@
+// Values as an API server encrypts them, read with its own configuration; and why not.
+import { expect, test } from 'vitest'
+import { decrypted, encryptionKeys } from '../../../src/data/kubernetes/encryption.js'
+import { openSecretbox } from '../../../src/data/kubernetes/secretbox.js'
+import { encryptedBy } from './encrypted.js'
+
+const secret = Buffer.from('0123456789abcdef0123456789abcdef')
+const other = Buffer.alloc(32, 7)
+const plain = Buffer.from('k8s\0 an object')
+const key = Buffer.from('/registry/secrets/default/a')
+
+const configuration = {
+  kind: 'EncryptionConfiguration',
+  resources: [
+    {
+      resources: ['secrets'],
+      providers: [
+        ...['aescbc', 'aesgcm', 'secretbox'].map((provider) => ({
+          [provider]: {
+            keys: [
+              { name: 'new', secret: other.toString('base64') },
+              { name: 'old', secret: secret.toString('base64') },
+            ],
+          },
+        })),
+        { identity: {} },
+      ],
+    },
+    // Of the same name, with another secret.
+    { providers: [{ aesgcm: { keys: [{ name: 'new', secret: secret.toString('base64') }] } }] },
+  ],
+}
+const keys = encryptionKeys(configuration)
+
+const encrypted = (provider: 'aescbc' | 'aesgcm', name: string): Buffer =>
+  encryptedBy({ provider, name, secret }, { key, plain })
+
+test('each provider is read, by the name of the key', () => {
+  expect(decrypted(encrypted('aescbc', 'old'), key, keys)).toEqual(plain)
+  expect(decrypted(encrypted('aesgcm', 'old'), key, keys)).toEqual(plain)
+  expect(decrypted(encrypted('aesgcm', 'new'), key, keys)).toEqual(plain)
+})
+
+test('secretbox is that of NaCl', () => {
+  // The example of NaCl's own tests (secretbox.c), with the nonce in front as Kubernetes has it.
+  const boxKey = '1b27556473e985d462cd51197a9a46c76009549eac6474f206c4ee0844f68389'
+  const nonce = '69696ee955b62b73cd62bda875fc73d68219e0036b7a0b37'
+  const box =
+    'f3ffc7703f9400e52a7dfb4b3d3305d98e993b9f48681273c29650ba32fc76ce48332ea7164d96a4476fb8c531a1186ac0dfc17c98dce87b4da7f011ec48c97271d2c20f9b928fe2270d6fb863d51738b48eeee314a7cc8ab932164548e526ae90224368517acfeabd6bb3732bc0e9da99832b61ca01b6de56244a9e88d5f9b37973f622a43d14a6599b1f654cb45a74e355a5'
+  const message =
+    'be075fc53c81f2d5cf141316ebeb0c7b5228c52a4c62cbd44b66849b64244ffce5ecbaaf33bd751a1ac728d45e6c61296cdc3c01233561f41db66cce314adb310e3be8250c46f06dceea3a7fa1348057e2f6556ad6b1318a024a838f21af1fde048977eb48f59ffd4924ca1c60902e52f0a089bc76897040e082f937763848645e0705'
+  const closed = Buffer.from(nonce + box, 'hex')
+  expect(openSecretbox(closed, Buffer.from(boxKey, 'hex'))?.toString('hex')).toBe(message)
+  closed.fill(1, 60, 61)
+  expect(openSecretbox(closed, Buffer.from(boxKey, 'hex'))).toBeUndefined()
+})
+
+test.each([
+  ['k8s:enc:kms:v2:vault:x', 'by the key service vault (kms v2)'],
+  ['k8s:enc:aescbc:v1:gone:x', 'by aescbc with the key gone, which the configuration does not'],
+  ['k8s:enc:aesgcm:v1:old:x', 'the one of that name in the configuration is another'],
+  ['k8s:enc:secretbox:v1:old:x', 'is another'],
+])('%s is not read, and it says why', (value, why) => {
+  expect(() => decrypted(Buffer.from(value), key, keys)).toThrow(why)
+})
+
+test('a configuration that is none is refused', () => {
+  expect(() => encryptionKeys({ kind: 'Pod' })).toThrow('it is no EncryptionConfiguration')
+  const short = { name: 'a', secret: 'YQ==' }
+  const resources = [{ providers: [{ aescbc: { keys: [short] } }] }]
+  expect(() => encryptionKeys({ resources })).toThrow('the secret of a is not base64 of 16, 24, 32')
+})

@@ -1,0 +1,19 @@
+// The script that compiles the single executable: what it says without compiling anything. What it
+// makes is tried by `npm run check:install`.
+import { spawnSync } from 'node:child_process'
+import path from 'node:path'
+import { expect, test } from 'vitest'
+import { allowSlowTests } from '../support/timeouts.js'
+
+allowSlowTests()
+
+const script = path.join(import.meta.dirname, '../../packaging/binary.mjs')
+
+test.each(['plan9-x64', 'linux-x64,toString', ''])('an unknown target: %s', (target) => {
+  const { status, stderr } = spawnSync(process.execPath, [script, '--target', target])
+  expect(status).toBe(1)
+  const known = 'linux-x64, linux-arm64, linux-x64-musl, linux-arm64-musl, '
+  const others = 'darwin-x64, darwin-arm64, windows-x64, windows-arm64, and all'
+  const name = target.split(',').at(-1)
+  expect(stderr.toString()).toBe(`unknown target ${name}; there are ${known}${others}\n`)
+})

@@ -1,0 +1,231 @@
+// What is packed works where it is installed: outside this checkout, with nothing else beside it.
+// Installing from a git URL takes a minute and more: `npm run check:install` tries it.
+import { execFile } from 'node:child_process'
+import { cp, mkdtemp, readdir, readFile, rm, symlink, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import path from 'node:path'
+import { promisify } from 'node:util'
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { releases } from '../released/releases.js'
+import { allowSlowTests } from '../support/timeouts.js'
+
+allowSlowTests()
+
+const checkout = path.join(import.meta.dirname, '../..')
+const typescript = path.join(checkout, 'node_modules/typescript/bin/tsc')
+let project: string
+
+const run = async (command: string, ...args: readonly string[]): Promise<string> => {
+  const { stdout } = await promisify(execFile)(command, args, { cwd: project })
+  return stdout
+}
+
+beforeAll(async () => {
+  project = await mkdtemp(path.join(tmpdir(), 'tsctl-package-'))
+  await run('npm', 'pack', '--silent', '--pack-destination', project, checkout)
+  const [tarball = ''] = await readdir(project)
+  await writeFile(path.join(project, 'package.json'), '{ "type": "commonjs" }')
+  await run('npm', 'install', '--offline', '--silent', `./${tarball}`)
+  await run('npm', 'install', '--offline', '--silent', '--global', '--prefix=global', tarball)
+})
+afterAll(() => rm(project, { recursive: true, force: true }))
+
+test('installed for all, it starts a server and talks to it', async () => {
+  const tsctl = path.join(project, 'global/bin/tsctl')
+  const job = `"${tsctl}" put greeting hello && "${tsctl}" get greeting`
+  expect(await run(tsctl, 'run', '--', 'sh', '-c', job)).toBe('OK\ngreeting\nhello\n')
+})
+
+/** What released versions exported, by entry, without vitest: that can only be imported. */
+const names = new Map<string, string[]>()
+for (const { surface } of releases) {
+  for (const [entry, exported] of Object.entries(surface.entries)) {
+    const id = path.join('tsctl', entry)
+    if (entry !== './vitest') names.set(id, [...(names.get(id) ?? []), ...exported])
+  }
+}
+
+test('import and require() give the same names, one client and one server by every door', async () => {
+  const ids = JSON.stringify([...names.keys()])
+  const all = `for (const id of ${ids}) all[id] = Object.keys(await load(id))`
+  const text = `const inside = async (load) => {
+      const all = {}
+      ${all}
+      const { Etcd, startServer } = await load('tsctl')
+      const doors = [(await load('tsctl/client')).Etcd, (await load('tsctl/server')).startServer]
+      all.isOne = Etcd === doors[0] && startServer === doors[1]
+      return all
+    }
+    const both = [inside((id) => import(id)), inside(require)]
+    Promise.all(both).then((all) => console.log(JSON.stringify(all)))`
+  const [imported, required] = JSON.parse(await run(process.execPath, '-e', text))
+  for (const [id, exported] of names) {
+    expect(imported[id], `import of ${id}`).toEqual(expect.arrayContaining(exported))
+    expect(required[id], `require() of ${id}`).toEqual(expect.arrayContaining(exported))
+  }
+  expect([imported.isOne, required.isOne]).toEqual([true, true])
+})
+
+test('an error shows the name of its class and of what failed', async () => {
+  const text = `const { connect, snapshotStatus } = require('tsctl')
+    snapshotStatus('package.json').catch(console.log).then(async () => {
+      const { kv } = await connect({ endpoints: ['127.0.0.1:1'] })
+      await kv.range({ key: Buffer.from('a') }, { deadlineMs: 100 }).catch(console.log)
+    })`
+  const shown = await run(process.execPath, '-e', text)
+  expect(shown).toMatch(/^(SnapshotError|CorruptionError): /m)
+  expect(shown).toMatch(/^ContextError: context deadline exceeded/m)
+  // A function that the build had renamed would have one or two letters.
+  expect(shown).not.toMatch(/^ +at (async )?\w{1,2} \(.*tsctl/m)
+})
+
+const program = `import { type Change, connect, Etcd, EtcdError } from 'tsctl'
+  import { type Lock } from 'tsctl/client'
+  import { startServer } from 'tsctl/server'
+  import { useServer } from 'tsctl/jest'
+  import * as runner from 'tsctl/node-test'
+  export async function follow(etcd: Etcd): Promise<Change | undefined> {
+    const lock: Lock = await etcd.lock('a', { ttl: '10s' })
+    const port = (await etcd.getJson<{ port: number }>('a'))?.port.toFixed()
+    for await (const change of etcd.watch('a', { initial: true })) {
+      if (change.value === port && !lock.lost.aborted) return change
+    }
+    return undefined
+  }
+  export async function count(): Promise<string> {
+    const { kv } = await connect({ endpoints: [(await startServer()).endpoint] })
+    try {
+      return (await kv.range({ count_only: true })).count
+    } catch (error) {
+      if (error instanceof EtcdError) return error.message
+      return useServer().endpoint + runner.useServer().endpoint
+    }
+  }`
+
+test('its types are whole without any other package, and with those of Node', async () => {
+  await writeFile(path.join(project, 'required.cts'), program)
+  const vitest = `import { useServer as inVitest } from 'tsctl/vitest'\nexport { inVitest }`
+  await writeFile(path.join(project, 'imported.mts'), `${program}\n${vitest}`)
+  const strict = ['--noEmit', '--strict', '--exactOptionalPropertyTypes', '--skipLibCheck', 'false']
+  const forNode = ['--module', 'nodenext', 'required.cts', 'imported.mts']
+  const compile = (options: readonly string[] = forNode) =>
+    run(process.execPath, typescript, ...strict, ...options)
+  expect(await compile()).toBe('')
+  expect(await compile(['--module', 'node16', 'required.cts', 'imported.mts'])).toBe('')
+  const forBundlers = ['--module', 'esnext', '--moduleResolution', 'bundler', '--target', 'es2022']
+  expect(await compile([...forBundlers, 'imported.mts'])).toBe('')
+  for (const name of ['@types/node', 'undici-types']) {
+    const installed = path.join('node_modules', name)
+    await cp(path.join(checkout, installed), path.join(project, installed), { recursive: true })
+  }
+  expect(await compile()).toBe('')
+})
+
+/** Uses most of the client, and prints `b false true b`. */
+const working = `import { Etcd } from 'tsctl'
+  import { startServer } from 'tsctl/server'
+  const server = await startServer()
+  const etcd = new Etcd(server.endpoint)
+  await etcd.put('a', '1', { ttl: '30s' })
+  const changes = etcd.watch('b')
+  await changes.ready()
+  await etcd.putJson('b', { port: 80 })
+  const { value } = await changes.next()
+  const lock = await etcd.lock('job')
+  const { aborted } = lock.lost
+  await lock.release()
+  const transaction = etcd.txn().if('a', 'version', '=', 1).then((t) => t.delete('a'))
+  const { succeeded } = await transaction.commit()
+  console.log(value.key, aborted, succeeded, ...(await etcd.getAll()).keys())
+  await etcd.close()
+  await server.stop()`
+
+const installed = (id: string): string => path.join(checkout, 'node_modules', id)
+
+test('a program that esbuild or vite bundles needs no package any more', async () => {
+  await writeFile(path.join(project, 'working.mjs'), working)
+  const vite = `export default { ssr: { noExternal: true }, build: {
+    ssr: 'working.mjs', outDir: 'vite', rollupOptions: { output: { entryFileNames: 'it.mjs' } } } }`
+  await writeFile(path.join(project, 'vite.config.mjs'), vite)
+  await run(process.execPath, installed('vite/bin/vite.js'), 'build', '--logLevel=error')
+  const bundled = ['--bundle', '--platform=node', '--format=esm', '--outfile=esbuild/it.mjs']
+  await run(installed('esbuild/bin/esbuild'), 'working.mjs', ...bundled, '--log-level=error')
+  // Away from the project, where the package is not found.
+  const elsewhere = await mkdtemp(path.join(tmpdir(), 'tsctl-bundled-'))
+  try {
+    for (const bundler of ['vite', 'esbuild']) {
+      await cp(path.join(project, bundler), path.join(elsewhere, bundler), { recursive: true })
+      const printed = await run(process.execPath, path.join(elsewhere, bundler, 'it.mjs'))
+      expect(printed, bundler).toBe('b false true b\n')
+    }
+  } finally {
+    await rm(elsewhere, { recursive: true, force: true })
+  }
+})
+
+const testOf = (runner: string, more: string): string => `${more}
+  import { useServer } from 'tsctl/${runner}'
+  const server = useServer()
+  test('reads what it wrote', async () => {
+    const etcd = await server.etcd()
+    await etcd.put('a', '1')
+    if ((await etcd.get('a')) !== '1') throw new Error('it is not there')
+  })`
+
+const sharing = `import { appendFile } from 'node:fs/promises'
+  import { useSharedServer } from 'tsctl/vitest'
+  import { expect, test } from 'vitest'
+  const server = useSharedServer()
+  test.each([1, 2])('finds only its own keys (%i)', async () => {
+    const etcd = await server.etcd()
+    expect(await etcd.count()).toBe(0)
+    await etcd.put('a', '1')
+    expect(await etcd.count()).toBe(1)
+    await appendFile('shared.txt', server.endpoint + ' ' + server.prefix + '\\n')
+  })`
+
+describe('beside vitest', () => {
+  beforeAll(() => symlink(installed('vitest'), path.join(project, 'node_modules/vitest')))
+
+  test('test files of vitest and node:test run with a server', async () => {
+    await writeFile(
+      path.join(project, 'a.test.mjs'),
+      testOf('vitest', "import { test } from 'vitest'"),
+    )
+    const words = ['run', '--reporter=json', 'a.test.mjs']
+    const report = JSON.parse(await run(process.execPath, installed('vitest/vitest.mjs'), ...words))
+    expect(report).toMatchObject({ success: true, numPassedTests: 1 })
+    await writeFile(
+      path.join(project, 'b.mjs'),
+      testOf('node-test', "import { test } from 'node:test'"),
+    )
+    expect(await run(process.execPath, '--test', 'b.mjs')).toMatch(/^# pass 1$/m)
+  })
+
+  test('test files share one server that a global setup starts', async () => {
+    const setup = `export default () => shareServer()\nimport { shareServer } from 'tsctl/server'`
+    await writeFile(path.join(project, 'setup.mjs'), setup)
+    const config =
+      "export default { test: { globalSetup: 'setup.mjs', include: ['shared-*.mjs'] } }"
+    await writeFile(path.join(project, 'vitest.config.mjs'), config)
+    await writeFile(path.join(project, 'shared-1.mjs'), sharing)
+    await writeFile(path.join(project, 'shared-2.mjs'), sharing)
+    const words = [installed('vitest/vitest.mjs'), 'run', '--reporter=json']
+    expect(JSON.parse(await run(process.execPath, ...words))).toMatchObject({ numPassedTests: 4 })
+    const lines = (await readFile(path.join(project, 'shared.txt'), 'utf8')).trim().split('\n')
+    const [endpoints, prefixes] = [0, 1].map(
+      (at) => new Set(lines.map((line) => line.split(' ')[at])),
+    )
+    expect([endpoints?.size, prefixes?.size]).toEqual([1, 2])
+  })
+})
+
+test('no script runs where it is installed, and npm warns of none', async () => {
+  const scriptsIn = async (folder: string): Promise<string[]> => {
+    const { scripts } = JSON.parse(await readFile(path.join(folder, 'package.json'), 'utf8'))
+    return Object.keys(scripts).filter((name) => /^((pre|post)?install|prepare)$/.test(name))
+  }
+  expect(await scriptsIn(path.join(project, 'node_modules/tsctl'))).toEqual([])
+  // A clone of the repository needs it to become a package.
+  expect(await scriptsIn(checkout)).toEqual(['prepare'])
+})

@@ -1,0 +1,56 @@
+// Numbers of the wire: their bytes, their sizes, and where one ends.
+import { expect, test } from 'vitest'
+import {
+  readVarint,
+  readVarint64,
+  varint64,
+  varintEnd,
+  varintSize,
+  varintSize64,
+  writeVarint,
+  writeVarint64,
+} from '../../../src/protocol/etcd/varint.js'
+
+const numbers: [number, string][] = [
+  [0, '00'],
+  [1, '01'],
+  [127, '7f'],
+  [128, '8001'],
+  [300, 'ac02'],
+  [2 ** 31 - 1, 'ffffffff07'],
+  [2 ** 31, '8080808008'],
+  [2 ** 32, '8080808010'],
+  [Number.MAX_SAFE_INTEGER, 'ffffffffffffff0f'],
+]
+
+test.each(numbers)('%i is written as %s, and read back', (value, hex) => {
+  const bytes = Buffer.alloc(12, 0xff)
+  const end = writeVarint(bytes, 1, value)
+  expect(bytes.toString('hex', 1, end)).toBe(hex)
+  expect(varintSize(value)).toBe(end - 1)
+  expect(varintEnd(bytes, 1, bytes.length)).toBe(end)
+  expect(readVarint(bytes, 1, end)).toBe(value)
+  expect(writeVarint64(bytes, 1, BigInt(value))).toBe(end)
+  expect(bytes.toString('hex', 1, end)).toBe(hex)
+})
+
+test.each([
+  [-1n, 'ffffffffffffffffff01'],
+  [-(2n ** 63n), '80808080808080808001'],
+  [2n ** 63n - 1n, 'ffffffffffffffff7f'],
+])('%i takes 64 bits and keeps its sign', (value, hex) => {
+  const bytes = varint64(value)
+  expect(bytes.toString('hex')).toBe(hex)
+  expect(varintSize64(value)).toBe(bytes.length)
+  expect(readVarint64(bytes, 0, bytes.length)).toBe(value)
+})
+
+test('a number that does not end in time has no end', () => {
+  const bytes = Buffer.alloc(12, 0x80)
+  expect(varintEnd(bytes, 0, 12)).toBe(-1)
+  bytes[10] = 1
+  expect(varintEnd(bytes, 0, 12)).toBe(-1)
+  bytes[9] = 1
+  expect(varintEnd(bytes, 0, 12)).toBe(10)
+  expect(varintEnd(bytes, 0, 9)).toBe(-1)
+})

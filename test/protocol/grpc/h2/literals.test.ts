@@ -1,0 +1,38 @@
+// The head of an early call and what a whole client says after it: the client counts on a table at
+// the server that its own encoder would have made.
+import fc from 'fast-check'
+import { expect, test } from 'vitest'
+import { HpackDecoder } from '../../../../src/protocol/grpc/h2/hpack-decoder.js'
+import { HpackEncoder } from '../../../../src/protocol/grpc/h2/hpack-encoder.js'
+import { firstHead } from '../../../../src/protocol/grpc/h2/literals.js'
+import { callFields, connectionFields } from '../../../../src/protocol/grpc/header-fields.js'
+
+test('a first head leaves the table as the encoder that goes on from there has it', () => {
+  const token = fc.string({ unit: 'grapheme-ascii', maxLength: 600 }).filter(isPrintable)
+  const head = fc.record({
+    port: fc.integer({ min: 1, max: 65_535 }),
+    scheme: fc.constantFrom('http', 'https'),
+    path: fc.constantFrom('/etcdserverpb.KV/Range', '/etcdserverpb.Auth/UserList'),
+    timeout: fc.option(fc.constantFrom('5000m', '1S'), { nil: undefined }),
+    metadata: fc.dictionary(fc.constantFrom('token', 'hasleader', 'client-api-version'), token),
+  })
+  fc.assert(
+    fc.property(head, head, ({ port, scheme, ...first }, { port: _, scheme: __, ...second }) => {
+      const connection = connectionFields({ host: '127.0.0.1', port }, scheme)
+      const fields = [...connection, ...callFields(first, 'agent')]
+      const encoder = new HpackEncoder()
+      encoder.encode(fields) // what the client says, and nobody sends
+      const decoder = new HpackDecoder({ listBytesMax: 10_000 })
+      const read = (block: Buffer) => ({ ...decoder.decode(block, 0, block.length).headers })
+      expect(read(firstHead(fields))).toEqual(Object.fromEntries(fields))
+      const next = [...connection, ...callFields(second, 'agent')]
+      expect(read(encoder.encode(next))).toEqual(Object.fromEntries(next))
+    }),
+  )
+})
+
+test('a value that no header can have is refused', () => {
+  expect(() => firstHead([['token', 'a\nb']])).toThrow(TypeError)
+})
+
+const isPrintable = (text: string): boolean => !/[^\x20-\x7e]/.test(text)

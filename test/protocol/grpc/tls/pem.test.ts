@@ -1,0 +1,55 @@
+// PEM files as people have them: the same blocks come out, whatever an editor or a shell did.
+import { createPrivateKey, generateKeyPairSync } from 'node:crypto'
+import { readFileSync } from 'node:fs'
+import path from 'node:path'
+import { expect, test } from 'vitest'
+import { certificatesOf, pemText } from '../../../../src/protocol/grpc/tls/pem.js'
+
+const fixture = (name: string): string =>
+  readFileSync(path.join(import.meta.dirname, '../../../../fixtures/tls', name), 'latin1')
+const certificate = fixture('server.crt')
+const key = fixture('server.key')
+const both = certificate + key
+
+const utf16be = (text: string): Buffer => Buffer.from(text, 'utf16le').swap16()
+
+test.each<[string, string | Buffer]>([
+  ['as it should be', both],
+  ['a byte-order mark', `\uFEFF${both}`],
+  ['a byte-order mark before each block', `\uFEFF${certificate}\uFEFF${key}`],
+  ['UTF-16 with a byte-order mark', Buffer.from(`\uFEFF${both}`, 'utf16le')],
+  ['UTF-16 without one', Buffer.from(both, 'utf16le')],
+  ['UTF-16, the high byte first', utf16be(`\uFEFF${both}`)],
+  ['line ends of Windows', both.replaceAll('\n', '\r\n')],
+  ['line ends of old Macs', both.replaceAll('\n', '\r')],
+  ['text before, between and after', `subject=/CN=é\n\n${certificate}and\n${key}\nthe end`],
+  ['indented lines with blanks at their ends', both.replace(/^/gm, '    ').replaceAll('\n', ' \n')],
+  ['no line end between the blocks', certificate.trimEnd() + key.trimEnd()],
+  ['empty lines', both.replaceAll('\n', '\n\n')],
+  ['a body on one line', both.replace(/([^-])\n(?!-)/g, '$1')],
+  ['a block that was cut off before it', `${certificate.slice(0, 200)}\n${both}`],
+])('%s', (_name, file) => {
+  expect(pemText(Buffer.from(file))).toBe(both)
+})
+
+test('without any block there is nothing', () => {
+  expect(pemText(Buffer.from('no PEM'))).toBe('')
+  expect(pemText(Buffer.from(certificate.slice(0, 300)))).toBe('')
+  expect(pemText(Buffer.alloc(0))).toBe('')
+})
+
+test('a key that is encrypted in the old way keeps its header', () => {
+  const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'prime256v1' })
+  const passphrase = 'secret'
+  const cipher = 'aes-128-cbc'
+  const text = privateKey.export({ type: 'sec1', format: 'pem', cipher, passphrase }).toString()
+  expect(text).toContain('Proc-Type')
+  const read = pemText(Buffer.from(text.replaceAll('\n', '\r\n')))
+  expect(createPrivateKey({ key: read, passphrase }).equals(privateKey)).toBe(true)
+})
+
+test('one malformed certificate spoils a list of them', () => {
+  expect(certificatesOf(key + certificate + fixture('ca.crt'))).toHaveLength(2)
+  const unfit = '-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n'
+  expect(() => certificatesOf(certificate + unfit)).toThrow()
+})

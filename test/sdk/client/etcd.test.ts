@@ -1,0 +1,376 @@
+// The client for programs, on the bundled server and on a real etcd.
+import { inspect } from 'node:util'
+import { describe, expect, test } from 'vitest'
+import {
+  type Change,
+  ConnectionError,
+  Etcd,
+  EtcdError,
+  TimeoutError,
+} from '../../../src/sdk/client/client.js'
+import { startServer } from '../../../src/sdk/test-server/library.js'
+import { startEmbedded } from '../../support/embedded.js'
+import { freePorts } from '../../support/free-ports.js'
+import { onBothServers } from './on-both-servers.js'
+
+onBothServers((on) => {
+  let at = 0
+  /** A client whose keys no other test has. */
+  const own = (): Etcd => on.etcd.prefix(`${at++}/`)
+
+  test('keys and values as text, bytes and JSON', async () => {
+    const etcd = own()
+    expect(await etcd.get('name')).toBeUndefined()
+    expect(await etcd.put('name', 'shop')).toBe(true)
+    expect(await etcd.get('name')).toBe('shop')
+    await etcd.put(Buffer.of(0, 255), Buffer.of(1, 254))
+    expect(await etcd.getBytes(Buffer.of(0, 255))).toEqual(Buffer.of(1, 254))
+    await etcd.putJson('settings', { port: 80 })
+    expect(await etcd.getJson<{ port: number }>('settings')).toEqual({ port: 80 })
+    await expect(etcd.getJson('name')).rejects.toThrow(SyntaxError)
+    expect(await etcd.entry('name')).toMatchObject({ key: 'name', value: 'shop', version: 1 })
+    expect([await etcd.delete('name'), await etcd.delete('name')]).toEqual([true, false])
+    expect(await etcd.getAll()).toEqual(
+      new Map([
+        ['\0\ufffd', '\x01\ufffd'],
+        ['settings', '{"port":80}'],
+      ]),
+    )
+    expect(await etcd.deletePrefix('')).toBe(2)
+  })
+
+  test('an entry is a plain object to whoever prints, copies or compares it', async () => {
+    const etcd = own()
+    await etcd.put('a', '1')
+    const entry = await etcd.entry('a')
+    const revision = entry?.modRevision
+    const seen = {
+      key: 'a',
+      value: '1',
+      createRevision: revision,
+      modRevision: revision,
+      version: 1,
+    }
+    expect({ ...entry }).toEqual(seen)
+    expect(JSON.parse(JSON.stringify(entry))).toEqual(seen)
+    expect(inspect(entry)).toMatch(/^Entry \{\n? *key: 'a',\s+value: '1',/)
+  })
+
+  test('an update is made on what is there, however many make one at once', async () => {
+    const etcd = own()
+    const next = (value = '0'): string => String(Number(value) + 1)
+    await Promise.all(Array.from({ length: 10 }, () => etcd.update('counter', next)))
+    expect(await etcd.get('counter')).toBe('10')
+    expect(await etcd.update('counter', () => undefined)).toBe('10')
+    expect((await etcd.entry('counter'))?.version).toBe(10)
+  })
+
+  test('a put with a condition writes only when it holds', async () => {
+    const etcd = own()
+    expect(await etcd.put('a', '1', { ifAbsent: true, ttl: '30s' })).toBe(true)
+    expect(await etcd.put('a', '2', { ifAbsent: true, ttl: '30s' })).toBe(false)
+    expect(await etcd.put('a', '2', { ifValue: '0' })).toBe(false)
+    const { modRevision = 0, lease } = (await etcd.entry('a')) ?? {}
+    expect(lease).toMatch(/^[0-9a-f]+$/)
+    expect(await etcd.put('a', '3', { ifRevision: modRevision })).toBe(true)
+    expect(await etcd.put('a', '4', { ifRevision: modRevision })).toBe(false)
+    expect(await etcd.get('a')).toBe('3')
+    expect(await etcd.get('a', { revision: modRevision })).toBe('1')
+  })
+
+  test('a list is of one revision, and begins at the prefix', async () => {
+    const etcd = own()
+    const keys = Array.from({ length: 1500 }, (_, i) => `k/${String(i).padStart(4, '0')}`)
+    for (let from = 0; from < keys.length; from += 100) {
+      const part = keys.slice(from, from + 100)
+      const txn = etcd.txn().then((t) => {
+        for (const key of part) t.put(key, key)
+      })
+      expect((await txn.commit()).succeeded).toBe(true)
+    }
+    await etcd.put('other', '1')
+    const listed: string[] = []
+    for await (const { key, value } of etcd.list('k/')) {
+      if (listed.length === 0) await etcd.deletePrefix('k/')
+      expect(value).toBe(key)
+      listed.push(key)
+    }
+    expect(listed).toEqual(keys)
+    expect(await etcd.count()).toBe(1)
+  })
+
+  test('a watch begins with what is there and misses nothing', async () => {
+    const etcd = own()
+    await etcd.put('a', '1')
+    const seen: string[] = []
+    for await (const change of etcd.watch('', { initial: true, previous: true })) {
+      seen.push(text(change))
+      if (seen.length === 1) {
+        await etcd.put('a', '2')
+        await etcd.put('b', '1')
+        await etcd.delete('a')
+      }
+      if (seen.length === 4) break
+    }
+    expect(seen).toEqual(['initial a=1', 'put a=2 (1)', 'put b=1', 'delete a= (2)'])
+  })
+
+  test('a watch that is ready misses nothing, though nobody iterates yet', async () => {
+    const etcd = own()
+    const changes = etcd.watch()
+    await changes.ready()
+    await etcd.put('a', '1')
+    await etcd.put('b', '1')
+    const seen: string[] = []
+    for await (const change of changes) {
+      seen.push(text(change))
+      if (seen.length === 2) break
+    }
+    expect(seen).toEqual(['put a=1', 'put b=1'])
+    const pending = etcd.watch()
+    const next = pending.next()
+    await pending.ready()
+    await pending.return()
+    expect(await next).toEqual({ done: true, value: undefined })
+  })
+
+  test('a watch that is ended from outside gives no more, though more has come', async () => {
+    const etcd = own()
+    const ending = new AbortController()
+    const changes = etcd.watch('', { signal: ending.signal })
+    await changes.ready()
+    const both = etcd.txn().then((t) => t.put('a', '1').put('b', '1'))
+    await both.commit()
+    const seen: string[] = []
+    for await (const { key } of changes) {
+      seen.push(key)
+      ending.abort()
+    }
+    expect(seen).toEqual(['a'])
+  })
+
+  test('a watch that needs history which is gone says so', async () => {
+    const etcd = own()
+    await etcd.put('a', '1')
+    await etcd.put('a', '2')
+    const { modRevision = 0 } = (await etcd.entry('a')) ?? {}
+    const { kv } = await etcd.services()
+    await kv.compact({ revision: String(modRevision) })
+    const watch = etcd.watch('', { fromRevision: modRevision - 1 })[Symbol.asyncIterator]()
+    const error = await watch.next().then(undefined, (reason: unknown) => reason)
+    expect(error).toBeInstanceOf(EtcdError)
+    expect(error).toMatchObject({ code: 'compacted' })
+  })
+
+  test('a transaction does one thing or the other', async () => {
+    const etcd = own()
+    const transfer = () =>
+      etcd
+        .txn()
+        .if('a', 'version', '=', 0)
+        .then((t) => t.put('a', '1'))
+        .else((t) => t.get('a').delete('a'))
+        .commit()
+    expect(await transfer()).toMatchObject({ succeeded: true })
+    const second = await transfer()
+    expect(second.succeeded).toBe(false)
+    expect(second.results[0]?.entries[0]).toMatchObject({ key: 'a', value: '1' })
+    expect(second.results[1]?.deleted).toBe(1)
+    await expect(async () => await etcd.txn()).rejects.toThrow('before commit()')
+  })
+
+  test('a lease takes its keys along', async () => {
+    const etcd = own()
+    {
+      await using lease = await etcd.lease('30s')
+      await etcd.put('worker', 'alive', { lease })
+      expect((await etcd.entry('worker'))?.lease).toBe(lease.id)
+      expect(lease.lost.aborted).toBe(false)
+    }
+    expect(await etcd.get('worker')).toBeUndefined()
+  })
+
+  test('one at a time holds a lock', async () => {
+    const etcd = own()
+    let holders = 0
+    const worked: number[] = []
+    const work = async (who: number): Promise<void> => {
+      await using lock = await etcd.lock('nightly')
+      expect(++holders).toBe(1)
+      expect(await etcd.count('nightly/')).toBeGreaterThan(0)
+      expect(lock.lost.aborted).toBe(false)
+      worked.push(who)
+      holders--
+    }
+    await Promise.all([1, 2, 3, 4].map(work))
+    expect(worked.sort()).toEqual([1, 2, 3, 4])
+    await using _held = await etcd.lock('nightly')
+    await expect(etcd.lock('nightly', { timeout: '100ms' })).rejects.toThrow(TimeoutError)
+    expect(await etcd.count('nightly/')).toBe(1)
+  })
+
+  test('leaders follow each other, and are observed', async () => {
+    const etcd = own()
+    const first = await etcd.elect('scheduler', 'host-1')
+    const second = etcd.elect('scheduler', 'host-2')
+    const seen: string[] = []
+    for await (const leader of etcd.observe('scheduler')) {
+      seen.push(leader)
+      if (leader === 'host-1') await first.proclaim('host-1, busy')
+      else if (leader === 'host-1, busy') await first.release()
+      else break
+    }
+    expect(seen).toEqual(['host-1', 'host-1, busy', 'host-2'])
+    await (await second).release()
+  })
+})
+
+const text = ({ type, isInitial, key, value, previous }: Change): string =>
+  `${isInitial ? 'initial' : type} ${key}=${value}${previous === undefined ? '' : ` (${previous.value})`}`
+
+test('where nobody listens, a call ends within its time and says why', async () => {
+  const [port] = await freePorts(1)
+  await using etcd = new Etcd(`http://127.0.0.1:${port}`, '')
+  const error = await etcd.get('a', { timeout: '200ms' }).then(undefined, (reason) => reason)
+  expect(error).toBeInstanceOf(TimeoutError)
+  expect(error.message).toMatch(
+    new RegExp(
+      `^get "a": no answer from http://127.0.0.1:${port} within 0.2 s: .*connection refused`,
+    ),
+  )
+})
+
+test('a signal ends any call at once, though the server is silent', async () => {
+  const timeout = '60s'
+  await using server = await startServer()
+  const etcd = await server.etcd()
+  await etcd.get('a')
+  server.faults.pause()
+  const calls: Record<string, (signal: AbortSignal) => Promise<unknown>> = {
+    get: (signal) => etcd.get('a', { signal, timeout }),
+    put: (signal) => etcd.put('a', '1', { signal, timeout }),
+    list: (signal) => etcd.list('a', { signal, timeout }).next(),
+    getAll: (signal) => etcd.getAll('a', { signal, timeout }),
+    cache: (signal) => etcd.cache('a', { signal, timeout }),
+    transact: (signal) => etcd.transact((t) => t.get('a'), { signal, timeout }),
+    lock: (signal) => etcd.lock('a', { signal }),
+    register: (signal) => etcd.register('a', '1', { signal, timeout }),
+  }
+  const reason = new Error('enough')
+  const ending = new AbortController()
+  const results = Object.values(calls).map((call) => call(ending.signal))
+  setImmediate(() => ending.abort(reason))
+  for (const result of await Promise.allSettled(results)) expect(result).toMatchObject({ reason })
+})
+
+test('a signal ends a call with its reason, and a closed client takes none', async () => {
+  await using server = await startEmbedded({ storage: 'memory' })
+  const etcd = new Etcd(server.endpoint)
+  const reason = new Error('changed my mind')
+  await expect(etcd.get('a', { signal: AbortSignal.abort(reason) })).rejects.toBe(reason)
+  await etcd.close()
+  await expect(etcd.get('a')).rejects.toThrow('this client is closed')
+})
+
+test('a server for tests hands out clients', async () => {
+  await using server = await startServer({ tls: true, auth: { rootPassword: 'secret' } })
+  const etcd = await server.etcd()
+  await etcd.put('a', '1')
+  expect(await etcd.get('a')).toBe('1')
+})
+
+test('what cannot be meant is refused at once, and says what to write', async () => {
+  expect(() => new Etcd('localhost')).toThrow('endpoint "localhost" has no port; write it as http')
+  expect(() => new Etcd('redis://localhost:2379')).toThrow('unknown scheme redis')
+  expect(() => new Etcd([])).toThrow('at least one endpoint')
+  await using etcd = new Etcd()
+  const number: unknown = 5
+  await expect(etcd.put('a', number as string)).rejects.toThrow('text or bytes, not number')
+  await expect(etcd.putJson('a', undefined)).rejects.toThrow('text or bytes, not undefined')
+  await expect(etcd.put('a', '1', { ttl: 30 })).rejects.toThrow("write '30s' for seconds")
+})
+
+describe('errors are of three classes with a code, and say what to do', () => {
+  const failure = (call: Promise<unknown>): Promise<unknown> =>
+    call.then(
+      () => 'no error',
+      (error: unknown) => error,
+    )
+
+  test('refused by etcd', async () => {
+    await using server = await startServer({ auth: { rootPassword: 'secret' } })
+    const etcd = await server.etcd()
+    const stranger = await server.etcd({ user: 'root', password: 'wrong' })
+    const cases: [() => Promise<unknown>, string, string][] = [
+      [() => stranger.get('a'), 'authFailed', 'get "a": etcdserver: authentication failed'],
+      [() => etcd.put('', '1'), 'emptyKey', 'put "": etcdserver: key is not provided'],
+      [() => etcd.put('a', '1', { lease: '12' }), 'leaseNotFound', 'make a new one'],
+      [() => etcd.put('a', 'x'.repeat(1.8e6)), 'requestTooLarge', '--max-request-bytes'],
+      [() => etcd.put('a', 'x'.repeat(3e6)), 'requestTooLarge', '--max-request-bytes'],
+      [() => etcd.getAll('a', { revision: 99 }), 'futureRevision', 'list "a": etcdserver: mvcc'],
+    ]
+    for (const [call, code, message] of cases) {
+      const error = await failure(call())
+      expect(error).toBeInstanceOf(EtcdError)
+      expect(error).toMatchObject({ code, message: expect.stringContaining(message) })
+    }
+    server.faults.fail('KV/Put', { code: 'INTERNAL' })
+    expect(await failure(etcd.put('a', '1'))).toMatchObject({ name: 'EtcdError', code: 'unknown' })
+  })
+
+  test('without an answer', async () => {
+    await using server = await startServer()
+    const etcd = await server.etcd()
+    await etcd.get('a')
+    server.faults.pause()
+    const late = await failure(etcd.put('a', '1', { timeout: 100 }))
+    expect(late).toBeInstanceOf(TimeoutError)
+    expect(late).toMatchObject({
+      code: 'timeout',
+      message: expect.stringMatching('no answer arrives; it may have'),
+    })
+    const cut = failure(etcd.put('a', '1'))
+    await etcd.get('b', { timeout: 100 }).catch(() => {})
+    server.faults.dropConnections()
+    expect(await cut).toBeInstanceOf(ConnectionError)
+    expect(await cut).toMatchObject({ code: 'connectionLost' })
+    await etcd.close()
+    expect(await failure(etcd.get('a'))).toMatchObject({ name: 'ConnectionError', code: 'closed' })
+    const file = new Etcd({ endpoints: 'https://127.0.0.1:1', tls: { ca: '/no/such.pem' } })
+    expect(await failure(file.get('a'))).toMatchObject({ code: 'notConnected' })
+  })
+
+  test('their trace leads to the line that made the call, which is named once', async () => {
+    await using server = await startServer({ auth: { rootPassword: 'secret' } })
+    const etcd = await server.etcd()
+    const stranger = await server.etcd({ user: 'root', password: 'wrong' })
+    const lost = new Etcd({ endpoints: 'https://127.0.0.1:1', tls: { ca: '/no/such.pem' } })
+    await etcd.put('a', '{x')
+    const cases: [() => Promise<unknown>, RegExp][] = [
+      [async () => await etcd.put('', '1'), /^put "": etcdserver/],
+      [async () => await stranger.lock('a'), /^lock "a": etcdserver: [^;]*; check[^;]*$/],
+      [async () => await etcd.transact(() => stranger.get('a')), /^get "a": [^;]*; check[^;]*$/],
+      [async () => await stranger.watch('a').next(), /^watch "a": [^;]*; check[^;]*$/],
+      [async () => await lost.get('a'), /^get "a": open \/no\/such\.pem/],
+      [async () => await etcd.getJson('a'), /^the value of "a" is no JSON: /],
+    ]
+    for (const [call, message] of cases) {
+      const error = (await failure(call())) as Error
+      expect(error.message).toMatch(message)
+      expect(error.stack).toMatch(/etcd\.test\.ts/)
+    }
+  })
+})
+
+test('a watch, a lock and an election where nobody listens end within the time, too', async () => {
+  const [port] = await freePorts(1)
+  await using etcd = new Etcd({ endpoints: `http://127.0.0.1:${port}`, timeout: 200 })
+  const calls = [
+    () => etcd.watch('a').next(),
+    () => etcd.watch('a', { initial: true }).next(),
+    () => etcd.lock('a'),
+    () => etcd.elect('a'),
+    () => etcd.observe('a').next(),
+  ]
+  for (const call of calls) await expect(call()).rejects.toThrow('within 0.2 s: 127.0.0.1')
+})

@@ -1,0 +1,165 @@
+// What goes wrong for programs with the package etcd3, on the bundled server and on a real etcd:
+// watches that lose changes when a connection breaks, locks and elections that Go programs do not
+// see, answers that are too large, servers that never answer.
+import { execFile, spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { appendFile, mkdir, mkdtemp, readFile, rm, rmdir } from 'node:fs/promises'
+import net from 'node:net'
+import { tmpdir } from 'node:os'
+import path from 'node:path'
+import { promisify } from 'node:util'
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import { Etcd, TimeoutError } from '../../../src/sdk/client/client.js'
+import { seededRandom, startCuttingProxy } from '../../support/cutting-proxy.js'
+import { describeWithEtcd } from '../../support/real-etcd.js'
+import { onBothServers, untilQueued } from './on-both-servers.js'
+
+onBothServers((on) => {
+  let dir: string
+
+  beforeAll(async () => {
+    dir = await mkdtemp(path.join(tmpdir(), 'faults-'))
+  })
+  afterAll(async () => {
+    await rm(dir, { recursive: true, force: true })
+  })
+
+  const env = () => ({
+    PATH: process.env.PATH,
+    ETCDCTL_API: '3',
+    ETCDCTL_ENDPOINTS: on.server.endpoint,
+  })
+
+  test.each([1, 2])(
+    'a watch that catches up loses and repeats nothing, however often its connection breaks (%i)',
+    async (seed) => {
+      const changed = on.etcd.prefix(`watched-${seed}/`)
+      const names = Array.from({ length: 6000 }, (_, at) => String(at))
+      await changed.put('first', '')
+      const { modRevision = 0 } = (await changed.entry('first')) ?? {}
+      await Promise.all(names.map((name) => changed.put(name, 'v'.repeat(40))))
+      const random = seededRandom(seed)
+      await using proxy = await startCuttingProxy({
+        target: { host: '127.0.0.1', port: on.server.port },
+        // The server sends a thousand changes, some 95 kB, at once: most
+        // connections live long enough for that.
+        nextLimitBytes: () => 1 + random(250_000),
+      })
+      await using far = new Etcd(`127.0.0.1:${proxy.port}`)
+      const seen: string[] = []
+      for await (const { key } of far.watch(`watched-${seed}/`, {
+        fromRevision: modRevision + 1,
+      })) {
+        // Changes go on while it catches up.
+        if (seen.length === 0) void changed.put('last', '')
+        const name = key.slice(`watched-${seed}/`.length)
+        if (name === 'last') break
+        seen.push(name)
+      }
+      expect(seen.toSorted()).toEqual(names.toSorted())
+      expect(proxy.connectionCount).toBeGreaterThan(1)
+    },
+  )
+
+  test('answers of many megabytes come whole', async () => {
+    const large = on.etcd.prefix('large/')
+    const value = 'x'.repeat(1_000_000)
+    const keys = Array.from({ length: 9 }, (_, at) => String(at))
+    await using follower = await large.lease('60s')
+    const changes = large.watch()
+    await changes.ready()
+    await Promise.all(keys.map((key) => large.put(key, value, { lease: follower })))
+    const { results } = await large
+      .txn()
+      .then((t) => t.getPrefix(''))
+      .commit()
+    expect(results[0]?.entries.map((entry) => entry.value.length)).toEqual(
+      keys.map(() => value.length),
+    )
+    expect([...(await large.getAll()).values()].every((one) => one === value)).toBe(true)
+    const seen: string[] = []
+    for await (const change of changes) {
+      expect(change.value).toBe(value)
+      seen.push(change.key)
+      if (seen.length === keys.length) break
+    }
+    expect(seen.toSorted()).toEqual(keys)
+  })
+
+  describeWithEtcd('beside programs in Go', () => {
+    test('twenty contenders, half of them etcdctl, hold one lock one after the other', async () => {
+      const [held, log] = [path.join(dir, 'held'), path.join(dir, 'log')]
+      // A folder can be made once: whoever finds it there has met another holder.
+      const theirs = `mkdir ${held} || echo two >> ${log}; echo go >> ${log}; rmdir ${held}`
+      const go = () =>
+        promisify(execFile)('etcdctl', ['lock', '--', 'job', 'sh', '-c', theirs], { env: env() })
+      const ours = async (): Promise<void> => {
+        await using lock = await on.etcd.lock('job')
+        await mkdir(held).catch(() => appendFile(log, 'two\n'))
+        expect((await on.etcd.entry(lock.key))?.lease).toMatch(/^[0-9a-f]+$/)
+        await appendFile(log, 'ours\n')
+        await rmdir(held)
+      }
+      await Promise.all(Array.from({ length: 10 }, () => [go(), ours()]).flat())
+      const lines = (await readFile(log, 'utf8')).trim().split('\n')
+      expect(lines.toSorted()).toEqual([...Array(10).fill('go'), ...Array(10).fill('ours')])
+    })
+
+    test('an election has one leader, whoever stands for it', async () => {
+      const observed: string[] = []
+      const first = await on.etcd.elect('boss', 'ours-1')
+      const go = spawn('etcdctl', ['elect', 'boss', 'go'], {
+        env: env(),
+        stdio: ['ignore', 'pipe', 'ignore'],
+      })
+      const ended = once(go, 'exit')
+      // Until it has printed that it leads, a signal ends etcdctl without giving up its key.
+      const knows = once(go.stdout, 'data')
+      await untilQueued(on.etcd, 'boss', 2)
+      const third = on.etcd.elect('boss', 'ours-2')
+      await untilQueued(on.etcd, 'boss', 3)
+      for await (const leader of on.etcd.observe('boss')) {
+        observed.push(leader)
+        if (leader === 'ours-1') await first.release()
+        else if (leader === 'go') await knows.then(() => go.kill('SIGINT'))
+        else break
+      }
+      expect(observed).toEqual(['ours-1', 'go', 'ours-2'])
+      await (await third).release()
+      await ended
+      expect(await on.etcd.count('boss/')).toBe(0)
+    })
+  })
+})
+
+test('a port that takes connections and never answers ends every call within its time', async () => {
+  const sockets: net.Socket[] = []
+  const silent = net.createServer((socket) => void sockets.push(socket.on('error', () => {})))
+  silent.listen(0, '127.0.0.1')
+  await once(silent, 'listening')
+  const endpoints = `http://127.0.0.1:${(silent.address() as net.AddressInfo).port}`
+  for (const user of [{}, { user: 'root', password: 'secret' }]) {
+    await using etcd = new Etcd({ endpoints, timeout: 1000, ...user })
+    const calls = {
+      get: () => etcd.get('a'),
+      put: () => etcd.put('a', '1'),
+      list: () => etcd.getAll('a'),
+      watch: () => etcd.watch('a').next(),
+      lock: () => etcd.lock('a'),
+      lease: () => etcd.lease('10s'),
+      observe: () => etcd.observe('a').next(),
+    }
+    const ends = Object.entries(calls).map(async ([what, call]) => {
+      const error: unknown = await call().catch((reason) => reason)
+      expect(error).toBeInstanceOf(TimeoutError)
+      expect((error as Error).message).toMatch(
+        new RegExp(
+          `^${what}.*: no answer from ${endpoints} within 1 s: the connection is open, but`,
+        ),
+      )
+    })
+    await Promise.all(ends)
+  }
+  for (const socket of sockets) socket.destroy()
+  silent.close()
+})

@@ -1,0 +1,97 @@
+// Locks and elections in production: fencing, waits that end when they are due and say why, keys
+// that vanish, and a client that is closed; on the bundled server and on a real etcd.
+import { expect, test } from 'vitest'
+import { Etcd, type Lock, TimeoutError } from '../../../src/sdk/client/client.js'
+import { startCuttingProxy } from '../../support/cutting-proxy.js'
+import { onBothServers, untilQueued } from './on-both-servers.js'
+
+onBothServers((on) => {
+  test('the key of a lock is the same in transactions of every client', async () => {
+    const app = on.etcd.prefix('app/')
+    for (const client of [on.etcd, app]) {
+      await using lock = await client.lock('nightly')
+      for (const checking of [on.etcd, app]) {
+        const { succeeded } = await checking
+          .txn()
+          .if(lock.key, 'createRevision', '=', lock.revision)
+          .then((t) => t.put('report', 'x'))
+          .commit()
+        expect(succeeded).toBe(true)
+      }
+    }
+  })
+
+  test('each holder has a larger revision, and who only tries has none', async () => {
+    const first = await on.etcd.lock('fenced')
+    expect(await on.etcd.tryLock('fenced')).toBeUndefined()
+    await first.release()
+    await using second = await on.etcd.tryLock('fenced')
+    expect(second?.revision).toBeGreaterThan(first.revision)
+  })
+
+  test('a wait that is over in time says whether somebody holds the lock or etcd is away', async () => {
+    await using proxy = await startCuttingProxy({
+      target: { host: '127.0.0.1', port: on.server.port },
+    })
+    await using far = new Etcd({ endpoints: `127.0.0.1:${proxy.port}`, timeout: '60s' })
+    await using _held = await on.etcd.lock('busy')
+    const late = (wait: Promise<unknown>) => wait.catch((error) => error)
+    expect(await late(far.lock('busy', { timeout: '1s' }))).toMatchObject({
+      constructor: TimeoutError,
+      isHeld: true,
+    })
+    const waiting = late(far.lock('busy', { timeout: '3s' }))
+    await untilQueued(on.etcd, 'busy', 2)
+    await proxy[Symbol.asyncDispose]()
+    expect(await waiting).toMatchObject({ constructor: TimeoutError, isHeld: false })
+  })
+
+  test('who waits goes on when his lease or key is gone, and never holds anything without', async () => {
+    const first = await on.etcd.elect('boss', 'first')
+    const second = on.etcd.elect('boss', 'second', { ttl: '60s' })
+    await untilQueued(on.etcd, 'boss', 2)
+    for await (const { key } of on.etcd.list('boss/'))
+      if (key !== first.key) await on.etcd.delete(key)
+    await first.release()
+    await using leader = await second
+    expect(await on.etcd.get(leader.key)).toBe('second')
+  })
+
+  test('a client that is closed gives its locks back and tells their holder', async () => {
+    const closing = new Etcd(on.server.endpoint)
+    const lock = await closing.lock('given back', { ttl: '10m' })
+    const waiting = closing.lock('given back').catch((error) => error)
+    await untilQueued(on.etcd, 'given back', 2)
+    let isFree = false
+    lock.lost.addEventListener('abort', () => {
+      isFree = true
+    })
+    await closing.close()
+    expect(isFree).toBe(true)
+    expect(await waiting).toMatchObject({ code: 'closed' })
+    await using next = (await on.etcd.tryLock('given back')) as Lock
+    expect(next.lost.aborted).toBe(false)
+  })
+
+  test('changes go to the calls of next() in their order, each once', async () => {
+    const changes = on.etcd.watch('raced/')
+    await changes.ready()
+    const all = Promise.all(Array.from({ length: 5 }, () => changes.next()))
+    for (const name of ['1', '2', '3', '4', '5']) await on.etcd.put(`raced/${name}`, '')
+    expect((await all).map(({ value }) => value?.key)).toEqual(
+      ['1', '2', '3', '4', '5'].map((name) => `raced/${name}`),
+    )
+    await changes.return()
+  })
+
+  test('a watch that is open when its client is closed ends; one begun later throws', async () => {
+    const closing = new Etcd(on.server.endpoint)
+    const open = closing.watch('a')
+    await open.ready()
+    const next = open.next()
+    await closing.close()
+    expect(await next).toEqual({ done: true, value: undefined })
+    await expect(closing.watch('a').next()).rejects.toMatchObject({ code: 'closed' })
+    await expect(closing.watch('a', { initial: true }).ready()).rejects.toThrow('closed')
+  })
+})

@@ -1,0 +1,212 @@
+// Checks the coding conventions that a program can check. Each rule is a function from source files
+// to violations, so that the rules themselves can be tested on files that break them.
+import path from 'node:path'
+import { describe, expect, test } from 'vitest'
+import {
+  handwrittenFiles,
+  handwrittenTypeScript,
+  listFiles,
+  type SourceFile,
+  withoutCommentsAndLiterals,
+  withoutLiterals,
+} from './source-files.js'
+
+const isSource = ({ name }: SourceFile): boolean => name.startsWith('src/')
+
+/** These files may use the process, the clock and randomness directly. */
+const isAtProcessBoundary = ({ name }: SourceFile): boolean =>
+  /^src\/cli\/(main|executable-cli|fast-path\/start)\.ts$|^src\/(platform|cli\/ui\/web)\//.test(
+    name,
+  )
+
+const inInnerSource = (file: SourceFile): boolean => isSource(file) && !isAtProcessBoundary(file)
+
+interface Ban {
+  readonly pattern: RegExp
+  readonly advice: string
+  /** Selects the files in which the pattern is banned. The default is every file. */
+  appliesTo?(file: SourceFile): boolean
+}
+
+const bans: readonly Ban[] = [
+  {
+    pattern: /\bprocess\.exit\b/,
+    advice: 'it drops unwritten output, so only an entry point may call it',
+    appliesTo: (file) =>
+      isSource(file) && !/^src\/cli\/(main|fast-path\/start)\.ts$/.test(file.name),
+  },
+  { pattern: /\bconsole\./, advice: 'write through the command context', appliesTo: isSource },
+  {
+    pattern: /\bprocess\.(env|argv|std\w+)\b/,
+    advice: 'take it as an argument',
+    appliesTo: inInnerSource,
+  },
+  { pattern: /\bDate\.now\b|\bnew Date\(\)/, advice: 'take a Clock', appliesTo: inInnerSource },
+  {
+    pattern: /(?<![.\w])set(Timeout|Interval)\(/,
+    advice: 'take a Clock',
+    appliesTo: inInnerSource,
+  },
+  {
+    pattern: /\bMath\.random\b/,
+    advice: 'take a Random',
+    appliesTo: (file) => !isAtProcessBoundary(file),
+  },
+  { pattern: /\bexport default\b/, advice: 'use a named export' },
+  { pattern: /(:|\bas|<|\|)\s*any\b/, advice: 'name the type' },
+  {
+    pattern: /\bas unknown as\b/,
+    advice: 'narrow the value where it enters',
+    // HTTP/2 requests have the methods of HTTP/1.1 requests, but not their types.
+    appliesTo: (file) => isSource(file) && file.name !== 'src/protocol/grpc/server/server.ts',
+  },
+  { pattern: /[\w)\]]!(?=[.;,)\]}\s]|$)(?!\s*=)/, advice: 'check for undefined' },
+  { pattern: /^\s*(export\s+)?(const\s+)?enum\b/, advice: 'use an object or a union of literals' },
+  { pattern: /^\s*(export\s+)?namespace\b/, advice: 'use a module' },
+]
+
+function bannedConstructs(file: SourceFile): string[] {
+  const lines = withoutCommentsAndLiterals(file.text).split('\n')
+  return bans
+    .filter(({ appliesTo }) => appliesTo?.(file) ?? true)
+    .flatMap(({ pattern, advice }) =>
+      lines.flatMap((line, index) => {
+        const [match] = pattern.exec(line) ?? []
+        return match === undefined ? [] : [`${file.name}:${index + 1}: ${match.trim()}: ${advice}`]
+      }),
+    )
+}
+
+const lineColumnsMax = 100
+
+/** In a test, a string literal with an expected text may be of any length. */
+function longLines(file: SourceFile): string[] {
+  const text = file.name.startsWith('test/') ? withoutLiterals(file.text) : file.text
+  return text
+    .split('\n')
+    .flatMap((line, index) => (line.length > lineColumnsMax ? [`${file.name}:${index + 1}`] : []))
+}
+
+function commentViolations({ name, text }: SourceFile): string[] {
+  const violations: string[] = []
+  if (!/^(#!.*\n)?\/\/ /.test(text)) violations.push(`${name}: no first comment states its job`)
+  text.split('\n').forEach((line, index) => {
+    const [marker] = /\b(TODO|FIXME|XXX|HACK)\b|@ts-ignore|@ts-expect-error/.exec(line) ?? []
+    // This script writes the directive into the package's declarations, for optional types.
+    if (marker === '@ts-ignore' && name === 'packaging/declarations.mjs') return
+    if (marker !== undefined) violations.push(`${name}:${index + 1}: ${marker}`)
+  })
+  return violations
+}
+
+const vagueFolder = /\/(utils?|helpers?|common|shared|types|interfaces|constants|lib|misc)\//
+
+function pathViolations({ name }: SourceFile): string[] {
+  if (vagueFolder.test(name)) return [`${name}: name the folder after its subject`]
+  const isExtraIndex = name.endsWith('/index.ts') && name !== 'src/sdk/index.ts'
+  return isExtraIndex ? [`${name}: only the package has an index.ts`] : []
+}
+
+/** Returns the folders of src/ that have no tests at the same path in test/. */
+function untestedFolders(files: readonly SourceFile[]): string[] {
+  const folders = new Set(files.filter(isSource).map(({ name }) => path.posix.dirname(name)))
+  const tests = files.map(({ name }) => name).filter((name) => name.endsWith('.test.ts'))
+  return [...folders].filter((folder) => {
+    const mirror = folder.replace(/^src/, 'test')
+    return !tests.some((name) => name.startsWith(`${mirror}/`) || name === `${mirror}.test.ts`)
+  })
+}
+
+/** Returns the folders of fixtures for which no ORIGIN file records how they were made. */
+function foldersWithoutOrigin(names: readonly string[]): string[] {
+  const documented = names
+    .filter((name) => /\/ORIGIN(\.\w+)?$/.test(name))
+    .map((name) => path.posix.dirname(name))
+  return [...new Set(names.map((name) => path.posix.dirname(name)))].filter(
+    (folder) => !documented.some((parent) => `${folder}/`.startsWith(`${parent}/`)),
+  )
+}
+
+describe('the project', () => {
+  test('uses no banned construct', () => {
+    expect(handwrittenTypeScript.flatMap(bannedConstructs)).toEqual([])
+  })
+  test('has no line of more than 100 columns', () => {
+    expect(handwrittenFiles.flatMap(longLines)).toEqual([])
+  })
+  test('states the job of each file, and has no markers of unfinished work', () => {
+    const others = handwrittenFiles.filter(({ name }) => !name.endsWith('/conventions.test.ts'))
+    expect(others.flatMap(commentViolations)).toEqual([])
+  })
+  test('names folders by subject', () => {
+    expect(handwrittenFiles.flatMap(pathViolations)).toEqual([])
+  })
+  test('has tests for every folder', () => {
+    expect(untestedFolders(handwrittenFiles)).toEqual([])
+  })
+  test('records the origin of every fixture', () => {
+    expect(foldersWithoutOrigin(listFiles('fixtures'))).toEqual([])
+  })
+})
+
+describe('the checks', () => {
+  const name = 'src/server/a.ts'
+
+  test.each([
+    'process.exit(1)',
+    "console.log('x')",
+    'const t = Date.now()',
+    'const t = new Date()',
+    'const r = Math.random()',
+    'setTimeout(f, 1)',
+    'const e = process.env.HOME',
+    'export default x',
+    'let x: any = 1',
+    'f(x as any)',
+    'const x = y as unknown as Z',
+    'const x = map.get(k)!',
+    'a!.b()',
+    'export enum E {}',
+  ])('reject %s', (text) => {
+    expect(bannedConstructs({ name, text })).toHaveLength(1)
+  })
+
+  test.each([
+    "const text = 'process.exit(1)'",
+    '// Math.random() is banned',
+    'clock.setTimeout(f)',
+    'if (a !== b || !c) f(!d)',
+    'const company: Company = many',
+    'const x = `a as any`',
+    'const x = /console./.test(y)',
+  ])('accept %s', (text) => {
+    expect(bannedConstructs({ name, text })).toEqual([])
+  })
+
+  test('accept a timer in src/platform', () => {
+    expect(bannedConstructs({ name: 'src/platform/a.ts', text: 'setTimeout(f, 1)' })).toEqual([])
+  })
+
+  test('find a long line', () => {
+    expect(longLines({ name, text: 'x'.repeat(101) })).toHaveLength(1)
+  })
+
+  test('find a missing first comment and a marker', () => {
+    expect(commentViolations({ name, text: 'export {}\n// TODO more\n' })).toHaveLength(2)
+  })
+
+  test('find a vague folder and an extra index.ts', () => {
+    const names = ['src/server/utils/a.ts', 'src/server/index.ts', 'src/server/rpc/kv.ts']
+    expect(names.flatMap((each) => pathViolations({ name: each, text: '' }))).toHaveLength(2)
+  })
+
+  test('find a folder without tests', () => {
+    const names = ['src/server/a.ts', 'src/storage/a.ts', 'test/storage/a.test.ts']
+    expect(untestedFolders(names.map((each) => ({ name: each, text: '' })))).toEqual(['src/server'])
+  })
+
+  test('find fixtures without an origin', () => {
+    const names = ['fixtures/a/ORIGIN', 'fixtures/a/deep/x', 'fixtures/b/y']
+    expect(foldersWithoutOrigin(names)).toEqual(['fixtures/b'])
+  })
+})

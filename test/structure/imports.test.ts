@@ -1,0 +1,223 @@
+// Checks the import rules that docs/architecture.md describes. Each rule is a function from source
+// files to violations, so that the rules themselves can be tested on files that break them.
+import { describe, expect, test } from 'vitest'
+import { handwrittenTypeScript, importsOf, projectFiles, type SourceFile } from './source-files.js'
+
+/** The eight folders of src/, each with the other folders that it may import. */
+const layers: Readonly<Record<string, readonly string[]>> = {
+  cli: ['sdk', 'data', 'connection', 'server', 'storage', 'protocol', 'platform'],
+  sdk: ['data', 'connection', 'server', 'storage', 'protocol', 'platform'],
+  data: ['connection', 'storage', 'protocol', 'platform'],
+  connection: ['protocol', 'platform'],
+  server: ['storage', 'protocol', 'platform'],
+  storage: ['protocol', 'platform'],
+  protocol: ['platform'],
+  platform: [],
+}
+
+interface FinerRule {
+  /** Matches the importing file, relative to src/. */
+  readonly from: RegExp
+  /** Matches the imported file, relative to src/, or the name of a built-in module. */
+  readonly forbidden: RegExp
+  readonly reason: string
+}
+
+const finerRules: readonly FinerRule[] = [
+  {
+    from: /^server\/raft\//,
+    forbidden: /^(?!server\/raft\/|protocol\/etcd\/gen\/raft\.ts|node:assert)/,
+    reason: 'the Raft core has no I/O, clock or randomness',
+  },
+  {
+    from: /^cli\/output\//,
+    forbidden: /^(connection|server|sdk|protocol\/grpc|cli\/(commands|framework|ui))\//,
+    reason: 'an output format is a pure function',
+  },
+  {
+    from: /^protocol\/grpc\//,
+    forbidden: /^protocol\/etcd\//,
+    reason: 'gRPC knows nothing of etcd',
+  },
+  {
+    from: /^protocol\/etcd\//,
+    forbidden: /^protocol\/grpc\//,
+    reason: 'the messages do not depend on the transport',
+  },
+  {
+    from: /^(?!cli\/fast-path\/|cli\/executable\.ts)/,
+    forbidden: /^cli\/fast-path\//,
+    reason: 'only an entry point imports the fast path',
+  },
+  {
+    from: /^cli\/(framework|fast-path)\//,
+    forbidden: /^cli\/(commands|ui)\//,
+    reason: 'shared code depends on no command',
+  },
+  {
+    from: /^cli\/(?!commands\/(server|run)\b)/,
+    forbidden: /^server\//,
+    reason: 'only `server` and `run` start a member',
+  },
+  {
+    from: /^cli\/commands\//,
+    forbidden: /^protocol\/grpc\//,
+    reason: 'a command uses the connection layer',
+  },
+  {
+    from: /^cli\/ui\/web\/(?!assets\.ts)/,
+    forbidden: /^(?!cli\/ui\/(web|model)\/|cli\/framework\/shell-quote)/,
+    reason: 'the web UI runs in a browser',
+  },
+  {
+    from: /^cli\/ui\/model\//,
+    forbidden: /^cli\/ui\/(web|terminal)\//,
+    reason: 'both user interfaces share the model',
+  },
+  {
+    from: /^sdk\/client\//,
+    forbidden: /^(server|storage|sdk\/test-server)\//,
+    reason: 'the client library contains no server',
+  },
+  {
+    from: /^data\/(snapshot|s3|kubernetes)\//,
+    forbidden: /^data\/(backup|keyspace)\//,
+    reason: 'backups and sources are built on these folders',
+  },
+  {
+    from: /^data\/backup\//,
+    forbidden: /^data\/keyspace\//,
+    reason: 'sources are built on backups',
+  },
+  {
+    from: /^storage\/(?!apply\/)/,
+    forbidden: /^storage\/apply\//,
+    reason: 'apply/ combines the stores',
+  },
+  {
+    from: /^storage\/mvcc\//,
+    forbidden: /^storage\/(lease|auth)\//,
+    reason: 'the stores are independent of each other',
+  },
+  {
+    from: /^storage\/(lease|auth)\//,
+    forbidden: /^storage\/mvcc\//,
+    reason: 'the stores are independent of each other',
+  },
+  {
+    from: /^server\/membership\//,
+    forbidden: /^server\/recovery\//,
+    reason: 'recovery is built on membership',
+  },
+]
+
+/** Each package, with the folders of src/ that may import it. */
+const packages: Readonly<Record<string, readonly string[]>> = {
+  '@bufbuild/protobuf': ['protocol/etcd'],
+  '@noble/ciphers': ['data/kubernetes'],
+  chalk: ['cli/output'],
+  'cli-table3': ['cli/output'],
+  commander: ['cli/framework', 'cli/commands'],
+  diff: ['cli/output'],
+  etcd3: ['connection', 'sdk/test-server'],
+  ora: ['cli/framework'],
+  preact: ['cli/ui/web'],
+  'string-width': ['cli/output'],
+  vitest: ['sdk/test-server'],
+  ws: ['server/http'],
+  yaml: ['cli/framework', 'cli/commands', 'data/keyspace'],
+}
+
+const layerOf = (name: string): string => name.split('/')[0] ?? ''
+
+/** Returns the reason why the file `from` may not import `to`, or undefined if it may. */
+function violatedRule(from: string, to: string): string | undefined {
+  const target = to.replace(/^src\//, '')
+  if (target === to && !to.startsWith('node:')) {
+    const folders = packages[to.split('/', to.startsWith('@') ? 2 : 1).join('/')]
+    if (folders === undefined) return 'the package is not listed in this test'
+    const isAllowed = folders.some((folder) => from.startsWith(`${folder}/`))
+    return isAllowed ? undefined : `the package is only for ${folders.join(', ')}`
+  }
+  const allowedLayers = [layerOf(from), ...(layers[layerOf(from)] ?? [])]
+  if (target !== to && !allowedLayers.includes(layerOf(target))) {
+    return `${layerOf(from)} may not import ${layerOf(target)}`
+  }
+  return finerRules.find((rule) => rule.from.test(from) && rule.forbidden.test(target))?.reason
+}
+
+function importViolations(file: SourceFile): string[] {
+  return importsOf(file).flatMap((to) => {
+    const reason = violatedRule(file.name.replace(/^src\//, ''), to)
+    return reason === undefined ? [] : [`${file.name} imports ${to}: ${reason}`]
+  })
+}
+
+/** Returns each import cycle once. */
+function findCycles(files: readonly SourceFile[]): string[] {
+  const edges = new Map(files.map((file) => [file.name, importsOf(file)]))
+  const cycles: string[] = []
+  const finished = new Set<string>()
+  const visit = (name: string, trail: readonly string[]): void => {
+    if (finished.has(name)) return
+    if (trail.includes(name)) {
+      cycles.push([...trail.slice(trail.indexOf(name)), name].join(' → '))
+      return
+    }
+    for (const to of edges.get(name) ?? []) visit(to, [...trail, name])
+    finished.add(name)
+  }
+  for (const name of edges.keys()) visit(name, [])
+  return cycles
+}
+
+const isSource = ({ name }: SourceFile): boolean => name.startsWith('src/')
+
+test('src/ consists of the eight folders', () => {
+  const folders = projectFiles.filter(isSource).map(({ name }) => name.split('/')[1])
+  expect(new Set(folders)).toEqual(new Set(Object.keys(layers)))
+})
+
+test('every import follows the rules', () => {
+  expect(handwrittenTypeScript.filter(isSource).flatMap(importViolations)).toEqual([])
+})
+
+test('there are no import cycles', () => {
+  expect(findCycles(handwrittenTypeScript)).toEqual([])
+})
+
+describe('the checks', () => {
+  test.each([
+    ['src/server/a.ts', "import { x } from '../connection/connect.js'"],
+    ['src/storage/a.ts', "export { x } from '../server/node.js'"],
+    ['src/server/raft/a.ts', "import type { Clock } from '../../platform/clock.js'"],
+    ['src/server/raft/a.ts', "import fs from 'node:fs'"],
+    ['src/cli/output/a.ts', "import type { C } from '../../connection/c.js'"],
+    ['src/protocol/grpc/a.ts', "const x = await import('../etcd/version.js')"],
+    ['src/cli/main.ts', "import { x } from './fast-path/start.js'"],
+    ['src/cli/commands/get.ts', "import '../../server/server.js'"],
+    ['src/server/a.ts', "import { KV } from 'etcd3/lib/rpc.js'"],
+    ['src/server/a.ts', "import left from 'left-pad'"],
+  ])('reject in %s: %s', (name, text) => {
+    expect(importViolations({ name, text })).toHaveLength(1)
+  })
+
+  test.each([
+    ['src/server/raft/a.ts', "import { x } from './b.js'"],
+    ['src/server/raft/a.ts', "import { x } from '../../protocol/etcd/gen/raft.js'"],
+    ['src/server/raft/a.ts', "// import fs from 'node:fs'"],
+    ['src/cli/commands/server.ts', "import '../../server/server.js'"],
+  ])('accept in %s: %s', (name, text) => {
+    expect(importViolations({ name, text })).toEqual([])
+  })
+
+  test('find a cycle through static, type-only and lazy imports', () => {
+    const files = [
+      { name: 'src/a.ts', text: "import { b } from './b.js'" },
+      { name: 'src/b.ts', text: "import type { c } from './c.js'" },
+      { name: 'src/c.ts', text: "const a = await import('./a.js')" },
+      { name: 'src/d.ts', text: "import { a } from './a.js'" },
+    ]
+    expect(findCycles(files)).toEqual(['src/a.ts → src/b.ts → src/c.ts → src/a.ts'])
+  })
+})
