@@ -26,6 +26,9 @@ const root = path.join(import.meta.dirname, '../..')
 /** A generic type that expands without end must fail the test instead of hanging it. */
 const maxNodes = 20_000
 
+/** These classes are exported with `export type`, so a program cannot call their constructors. */
+const typeOnlyClasses = ['Cache']
+
 export function currentTypeGraph(): TypeGraph {
   const api = new API({ cwd: root })
   try {
@@ -127,7 +130,9 @@ function edgesOf(checker: Checker, type: Type): Edge[] {
 
 function exportEdge(checker: Checker, exported: TypeSymbol): Edge {
   const symbol = exported.flags & SymbolFlags.Alias ? checker.getAliasedSymbol(exported) : exported
-  const value = symbol.flags & SymbolFlags.Value ? checker.getTypeOfSymbol(symbol) : undefined
+  const isValue =
+    (symbol.flags & SymbolFlags.Value) !== 0 && !typeOnlyClasses.includes(exported.name)
+  const value = isValue ? checker.getTypeOfSymbol(symbol) : undefined
   const type = symbol.flags & SymbolFlags.Type ? checker.getDeclaredTypeOfSymbol(symbol) : undefined
   return [`.${exported.name}`, [value, type]]
 }

@@ -68,7 +68,8 @@ of Windows do not count. A name or path that still begins or ends with a blank o
 refused, also as a flag or in a configuration file. Such a file may be in UTF-8, or in UTF-16 with a
 byte-order mark.
 
-This page is written by \`UPDATE_GOLDEN=1 npx vitest run test/cli/commands/server/settings.test.ts\`.
+This page is written by
+\`UPDATE_GOLDEN=1 npx vitest run test/cli/commands/server/settings.test.ts\`.
 `
 
 function pageText(): string {
