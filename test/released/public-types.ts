@@ -27,7 +27,7 @@ const root = path.join(import.meta.dirname, '../..')
 const maxNodes = 20_000
 
 /** These classes are exported with `export type`, so a program cannot call their constructors. */
-const typeOnlyClasses = ['Cache']
+const typeOnlyClasses = ['Cache', 'Transaction']
 
 export function currentTypeGraph(): TypeGraph {
   const api = new API({ cwd: root })
