@@ -5,78 +5,87 @@ import { mkdir, stat } from 'node:fs/promises'
 import path from 'node:path'
 import { setTimeout } from 'node:timers/promises'
 import { writeRecords } from '../scripts/big-snapshot.js'
-import type { Heard } from '../src/data/backup/begin.js'
-import { finishedFiles, heardIn, readChain } from '../src/data/backup/chain.js'
-import { frameKind, readPieces } from '../src/data/backup/frames.js'
-import { fileSizeMax } from '../src/data/backup/journal.js'
+import { decodeSample, finishedFiles, readChain } from '../src/data/backup/chain.js'
+import { ChainWriter } from '../src/data/backup/chain-writer.js'
+import { frameKind, readFrameChunks } from '../src/data/backup/frames.js'
+import { maxSegmentBytes } from '../src/data/backup/journal.js'
 import { openIndex, writeIndex } from '../src/data/backup/key-index.js'
-import { isOfChanges, lastRevisionIn } from '../src/data/backup/records.js'
+import { isChangesFrame, lastRevisionIn } from '../src/data/backup/records.js'
+import type { RevisionSample } from '../src/data/backup/segment-header.js'
 import { folderStore, type Store } from '../src/data/backup/store.js'
-import { ChainWriter } from '../src/data/backup/writer.js'
 import { systemFiles as files } from '../src/platform/files.js'
 import { KeyValue } from '../src/protocol/etcd/gen/kv.js'
-import { type Change, Pair } from '../src/protocol/etcd/pair.js'
+import { type Change, KeyValueView } from '../src/protocol/etcd/key-value-view.js'
 import { encodeRevision } from '../src/storage/schema.js'
-import { compared } from './figures.js'
-import { type Bench, type Loaded, load } from './parts.js'
-import { clientEnv, cpuSeconds, measured, residentBytes, start, tsctl } from './processes.js'
+import { compareSamples } from './comparison.js'
+import { type BenchContext, type LoadMetrics, runLoadGenerator } from './core-benchmarks.js'
+import {
+  clientEnv,
+  cpuSeconds,
+  measureRun,
+  residentBytes,
+  startProgram,
+  tsctl,
+} from './processes.js'
 import { bundledServer, etcd, startServer } from './servers.js'
 
-export async function backups(bench: Bench): Promise<void> {
+export async function benchBackup(bench: BenchContext): Promise<void> {
   for (const kind of bench.hasEtcd ? [etcd, bundledServer] : [bundledServer]) {
-    await follow(bench, kind)
+    await measureBackupAgent(bench, kind)
   }
-  await readLarge(bench)
+  await measureLargeBackupReads(bench)
 }
 
 const rounds = 3
 
-async function follow({ dir, print }: Bench, kind: typeof etcd): Promise<void> {
+async function measureBackupAgent({ dir, print }: BenchContext, kind: typeof etcd): Promise<void> {
   await using server = await startServer(kind)
   const folder = path.join(dir, `backup-${server.name}`)
-  const loads = async () => {
-    await load(server, 'put')
-    const loaded: Loaded[] = []
-    for (let round = 0; round < rounds; round++) loaded.push(await load(server, 'put'))
-    return loaded
+  const runLoadRounds = async () => {
+    await runLoadGenerator(server, 'put')
+    const results: LoadMetrics[] = []
+    for (let round = 0; round < rounds; round++) results.push(await runLoadGenerator(server, 'put'))
+    return results
   }
-  const alone = await loads()
+  const withoutAgent = await runLoadRounds()
   const env = clientEnv(server.port)
-  const follower = start(tsctl, ['backup', 'follow', folder], { env, stdout: 'ignore' })
-  const pid = follower.pid ?? 0
+  const agent = startProgram(tsctl, ['backup', 'follow', folder], { env, stdout: 'ignore' })
+  const pid = agent.pid ?? 0
   // Whatever a start takes is over by then.
-  await load(server, 'put')
-  const before = cpuSeconds(pid)
-  const followed = await loads()
-  const puts = followed.reduce((sum, { calls }) => sum + calls, 0)
-  const costUs = ((cpuSeconds(pid) - before) * 1e6) / puts
+  await runLoadGenerator(server, 'put')
+  const cpuSecondsBefore = cpuSeconds(pid)
+  const withAgent = await runLoadRounds()
+  const puts = withAgent.reduce((sum, { calls }) => sum + calls, 0)
+  const costUs = ((cpuSeconds(pid) - cpuSecondsBefore) * 1e6) / puts
   const memory = residentBytes(pid) / 2 ** 20
-  follower.kill()
-  await once(follower, 'exit')
-  const sides = (samples: (loaded: Loaded) => number) =>
+  agent.kill()
+  await once(agent, 'exit')
+  const sides = (samples: (result: LoadMetrics) => number) =>
     [
-      { name: 'followed', samples: followed.map(samples) },
-      { name: 'alone', samples: alone.map(samples) },
+      { name: 'followed', samples: withAgent.map(samples) },
+      { name: 'alone', samples: withoutAgent.map(samples) },
     ] as const
   const rates = sides(({ rate }) => rate)
-  const costs = sides((loaded) => loaded.costUs)
-  print(compared(`${server.name}: puts a second`, ...rates, { digits: 0, unit: '/s' }))
-  print(compared(`${server.name}: server's time for a put`, ...costs, { digits: 0, unit: 'us' }))
-  const lag = Math.max(...(await lagsOf(folderStore(folder, files))))
+  const costs = sides((result) => result.costUs)
+  print(compareSamples(`${server.name}: puts a second`, ...rates, { digits: 0, unit: '/s' }))
+  print(
+    compareSamples(`${server.name}: server's time for a put`, ...costs, { digits: 0, unit: 'us' }),
+  )
+  const lag = Math.max(...(await measureLagsMs(folderStore(folder, files))))
   const lagText = `${(lag / 1000).toFixed(2)} s behind at most (goal: below 1 s)`
   const cost = `${costUs.toFixed(0)} us of a processor for a change, ${memory.toFixed(0)} MiB`
   print(`${server.name}: the follower was ${lagText}, and took ${cost}`)
 }
 
 /** Resolves when there is a snapshot with its index. */
-export async function startFollower(port: number, folder: string): Promise<AsyncDisposable> {
-  const words = ['backup', 'follow', folder]
-  const follower = start(tsctl, words, { env: clientEnv(port), stdout: 'ignore' })
+export async function startBackupAgent(port: number, folder: string): Promise<AsyncDisposable> {
+  const args = ['backup', 'follow', folder]
+  const agent = startProgram(tsctl, args, { env: clientEnv(port), stdout: 'ignore' })
   const store = folderStore(folder, files)
   const isReady = async (): Promise<boolean> => {
     if (!(await files.exists(folder))) return false
-    const finished = finishedFiles((await readChain(store)).runs)
-    const snapshot = finished.find(({ name }) => name.endsWith('.db'))
+    const finishedFileList = finishedFiles((await readChain(store)).runs)
+    const snapshot = finishedFileList.find(({ name }) => name.endsWith('.db'))
     const index = snapshot && (await openIndex(store, snapshot))
     await index?.close()
     return index !== undefined
@@ -84,29 +93,30 @@ export async function startFollower(port: number, folder: string): Promise<Async
   while (!(await isReady())) await setTimeout(50)
   return {
     async [Symbol.asyncDispose]() {
-      follower.kill()
-      await once(follower, 'exit')
+      agent.kill()
+      await once(agent, 'exit')
     },
   }
 }
 
 /** For each question where the cluster is: how long until all up to there was written. */
-async function lagsOf(store: Store): Promise<number[]> {
+async function measureLagsMs(store: Store): Promise<number[]> {
   const lags: number[] = [0]
-  let open: Heard[] = []
-  let last = 0
-  for (const { name, end } of (await readChain(store)).runs.flatMap((run) => run.files)) {
+  let pendingSamples: RevisionSample[] = []
+  let lastRevision = 0
+  for (const { name, end } of (await readChain(store)).runs.flatMap((run) => run.segments)) {
     const handle = await store.open(name)
-    for await (const piece of readPieces(handle, { file: name, end })) {
-      for (const frame of piece.frames) {
-        if (frame.kind === frameKind.heard) {
-          const heard = heardIn(piece.bytes, frame)
-          if (heard.revision > last) open.push(heard)
+    for await (const chunk of readFrameChunks(handle, { file: name, end })) {
+      for (const frame of chunk.frames) {
+        if (frame.kind === frameKind.sample) {
+          const sample = decodeSample(chunk.bytes, frame)
+          if (sample.revision > lastRevision) pendingSamples.push(sample)
         }
-        if (!isOfChanges(frame)) continue
-        last = lastRevisionIn(piece, frame)
-        for (const { time, revision } of open) if (revision <= last) lags.push(frame.time - time)
-        open = open.filter(({ revision }) => revision > last)
+        if (!isChangesFrame(frame)) continue
+        lastRevision = lastRevisionIn(chunk, frame)
+        for (const { time, revision } of pendingSamples)
+          if (revision <= lastRevision) lags.push(frame.time - time)
+        pendingSamples = pendingSamples.filter(({ revision }) => revision > lastRevision)
       }
     }
     await handle.close()
@@ -118,56 +128,60 @@ const million = 1_000_000
 const batchSize = 1000
 
 /** A million keys, and as many changes since, with their indexes. Gives a moment near the end. */
-export async function writeLarge(folder: string): Promise<string> {
+export async function writeLargeBackup(folder: string): Promise<string> {
   await mkdir(folder)
   const store = folderStore(folder, files)
   let now = Date.now() - 3_600_000
   const writer = new ChainWriter(store, await readChain(store), () => now)
-  const made = await writer.create('db')
-  await made.close()
+  const snapshotFile = await writer.create('db')
+  await snapshotFile.close()
   const recordOf = (index: number) => {
     const { pair } = changeOf(index)
     return { key: encodeRevision(index + 2, 0), value: pair.bytes }
   }
-  await writeRecords(path.join(folder, made.name), { count: million, recordOf })
-  const { size } = await stat(path.join(folder, made.name))
+  await writeRecords(path.join(folder, snapshotFile.name), { count: million, recordOf })
+  const { size } = await stat(path.join(folder, snapshotFile.name))
   const auth = { isEnabled: false, revision: 0 }
   const revision = million + 1
-  const snapshot = { file: made.name, size, revision, compacted: -1, time: now, auth }
-  const about = { history: 'large', cluster: '1' }
-  await writer.begin({ ...about, after: revision, snapshot })
+  const snapshot = { file: snapshotFile.name, size, revision, compacted: -1, time: now, auth }
+  const identity = { history: 'large', cluster: '1' }
+  await writer.startSegment({ ...identity, after: revision, snapshot })
   for (let from = million; from < 2 * million; from += batchSize) {
-    const changes = Array.from({ length: batchSize }, (_, at) => changeOf(from + at))
-    await writer.append(changes, { isWhole: true })
+    const changes = Array.from({ length: batchSize }, (_, offset) => changeOf(from + offset))
+    await writer.append(changes, { isComplete: true })
     now += 1000
-    const heard = { time: now, revision: from + batchSize + 1, compacted: -1 }
-    await writer.heard(heard)
-    if (writer.size > fileSizeMax) await writer.begin({ ...about, after: heard.revision, heard })
+    const sample = { time: now, revision: from + batchSize + 1, compacted: -1 }
+    await writer.appendSample(sample)
+    if (writer.size > maxSegmentBytes)
+      await writer.startSegment({ ...identity, after: sample.revision, sample })
   }
   await writer.close()
-  for (const finished of finishedFiles((await readChain(store)).runs)) {
-    await writeIndex(store, finished, { from: store, signal: new AbortController().signal })
+  for (const finishedFile of finishedFiles((await readChain(store)).runs)) {
+    await writeIndex(store, finishedFile, {
+      readStore: store,
+      signal: new AbortController().signal,
+    })
   }
   return `${folder}@${new Date(now - 5000).toISOString()}`
 }
 
-async function readLarge({ dir, print }: Bench): Promise<void> {
-  const moment = await writeLarge(path.join(dir, 'large'))
-  const saved = path.join(dir, 'moment.db')
+async function measureLargeBackupReads({ dir, print }: BenchContext): Promise<void> {
+  const moment = await writeLargeBackup(path.join(dir, 'large'))
+  const snapshotPath = path.join(dir, 'moment.db')
   const commands: readonly (readonly [goal: string, ...words: string[]])[] = [
     ['2 s and 200 MiB', 'ls'],
     ['200 MiB', 'find', '/registry', '--name', 'pod-77'],
     ['200 MiB', 'history', '/registry/pods/7/pod-7'],
-    ['10 s and 200 MiB', 'snapshot', 'save', saved],
+    ['10 s and 200 MiB', 'snapshot', 'save', snapshotPath],
   ]
-  for (const [goal, ...words] of commands) {
+  for (const [goal, ...args] of commands) {
     const env = clientEnv(0)
-    const { wallMs, cpuMs, peakBytes } = await measured(tsctl, [...words, '--from', moment], {
+    const { wallMs, cpuMs, peakBytes } = await measureRun(tsctl, [...args, '--from', moment], {
       env,
     })
     const [wall, cpu] = [wallMs, cpuMs].map((ms) => `${(ms / 1000).toFixed(1)} s`)
     const memory = `${(peakBytes / 2 ** 20).toFixed(0)} MiB`
-    const name = words.filter((word) => word !== saved).join(' ')
+    const name = args.filter((arg) => arg !== snapshotPath).join(' ')
     print(`${name} --from TIME: ${wall}, ${cpu} of a processor, ${memory} (goal: ${goal})`)
   }
 }
@@ -176,12 +190,16 @@ async function readLarge({ dir, print }: Bench): Promise<void> {
 function changeOf(index: number): Change {
   const revision = index + 2
   const name = `/registry/pods/${index % 50}/pod-${index % million}`
-  const first = String((index % million) + 2)
+  const createRevision = String((index % million) + 2)
   const bytes = Buffer.from(
     KeyValue.encode({
-      ...{ key: Buffer.from(name), value: Buffer.alloc(200, 'v'), lease: '0' },
-      ...{ create_revision: first, mod_revision: `${revision}`, version: '1' },
+      key: Buffer.from(name),
+      value: Buffer.alloc(200, 'v'),
+      lease: '0',
+      create_revision: createRevision,
+      mod_revision: `${revision}`,
+      version: '1',
     }).finish(),
   )
-  return { revision, isDeletion: false, pair: new Pair(bytes, 0, bytes.length) }
+  return { revision, isDeletion: false, pair: new KeyValueView(bytes, 0, bytes.length) }
 }

@@ -7,105 +7,122 @@ import path from 'node:path'
 import { setTimeout } from 'node:timers/promises'
 import { writeRecords } from '../scripts/big-snapshot.js'
 import { browsedStore, keyCount, seldomCount } from './browsed-store.js'
-import { type Comparison, compared } from './figures.js'
-import type { Bench } from './parts.js'
-import { clientEnv, measured, type Run, runMaxMs, start, tsctl } from './processes.js'
+import { type Comparison, compareSamples } from './comparison.js'
+import type { BenchContext } from './core-benchmarks.js'
+import {
+  clientEnv,
+  measureRun,
+  type RunMetrics,
+  runTimeoutMs,
+  startProgram,
+  tsctl,
+} from './processes.js'
 import { bundledServer, etcd, type MeasuredServer, startServer } from './servers.js'
 
 const rounds = 3
 
 /** etcd goes on for a while with what a watch has asked for that is there no more. */
-const calmMs = 2000
+const settleMs = 2000
 
-export async function browse({ dir, hasEtcd, print }: Bench): Promise<void> {
+export async function benchBrowse({ dir, hasEtcd, print }: BenchContext): Promise<void> {
   const file = path.join(dir, 'browsed.db')
   await writeRecords(file, browsedStore)
   for (const kind of hasEtcd ? [bundledServer, etcd] : [bundledServer]) {
     const dataDir = path.join(dir, `browsed-${kind.program.name}`)
-    const words = ['snapshot', 'restore', file, `--data-dir=${dataDir}`]
-    await measured(tsctl, words, { env: clientEnv(0) })
-    type At = Parameters<typeof kind.args>[0]
-    const there = { ...kind, args: (at: At) => kind.args({ ...at, dataDir }) }
+    const args = ['snapshot', 'restore', file, `--data-dir=${dataDir}`]
+    await measureRun(tsctl, args, { env: clientEnv(0) })
+    type ServerLocation = Parameters<typeof kind.args>[0]
+    const restoredServer = {
+      ...kind,
+      args: (location: ServerLocation) => kind.args({ ...location, dataDir }),
+    }
     {
-      await using server = await startServer(there)
+      await using server = await startServer(restoredServer)
       print(`${keyCount.toLocaleString('en')} keys on ${server.name}`)
-      for (const line of await listings(server)) print(line)
-      print(await history(server))
+      for (const addComparison of await measureListings(server)) print(addComparison)
+      print(await measureHistory(server))
     }
     rmSync(dataDir, { recursive: true })
   }
   rmSync(file)
 }
 
-const allKeys = ['get', '--prefix', '/reg/', '--keys-only']
-const allPairs = ['get', '--prefix', '/reg/']
+const getAllKeysArgs = ['get', '--prefix', '/reg/', '--keys-only']
+const getAllValuesArgs = ['get', '--prefix', '/reg/']
 
 /** Commands, what each is compared with, and how many times the work of that it may take. */
-const pairs: readonly [words: readonly string[], than: readonly string[], atMost?: number][] = [
-  [['find', '/reg', '--name', 'zzz'], allKeys, 1.2],
-  [['find', '/reg', '--regex', 'zzz'], allKeys, 1.2],
-  [['find', '/reg'], allKeys, 1.2],
-  [['find', '/reg', '--value', 'zzz'], allPairs, 1.2],
-  [['du', '/reg'], allPairs, 1.2],
+const cases: readonly [words: readonly string[], than: readonly string[], atMost?: number][] = [
+  [['find', '/reg', '--name', 'zzz'], getAllKeysArgs, 1.2],
+  [['find', '/reg', '--regex', 'zzz'], getAllKeysArgs, 1.2],
+  [['find', '/reg'], getAllKeysArgs, 1.2],
+  [['find', '/reg', '--value', 'zzz'], getAllValuesArgs, 1.2],
+  [['du', '/reg'], getAllValuesArgs, 1.2],
   [
     ['ls', '/reg'],
     ['ls', '/none'],
   ],
 ]
 
-async function listings({ port }: MeasuredServer): Promise<Comparison[]> {
+async function measureListings({ port }: MeasuredServer): Promise<Comparison[]> {
   const env = { ...clientEnv(port), ETCDCTL_COMMAND_TIMEOUT: '60s' }
   const lines: Comparison[] = []
-  for (const [words, than, atMost] of pairs) {
-    const runs: { ours: Run; theirs: Run }[] = []
+  for (const [args, baselineArgs, atMost] of cases) {
+    const runs: { ours: RunMetrics; theirs: RunMetrics }[] = []
     for (let i = 0; i < rounds; i++) {
-      const theirs = await measured(tsctl, than, { env })
-      runs.push({ theirs, ours: await measured(tsctl, words, { env }) })
+      const theirs = await measureRun(tsctl, baselineArgs, { env })
+      runs.push({ theirs, ours: await measureRun(tsctl, args, { env }) })
     }
-    const line = (what: string, of: (run: Run) => number, unit: string): void => {
-      const ours = { name: words[0] ?? '', samples: runs.map((run) => of(run.ours)) }
-      const theirs = { name: than[0] ?? '', samples: runs.map((run) => of(run.theirs)) }
+    const addComparison = (
+      label: string,
+      metric: (run: RunMetrics) => number,
+      unit: string,
+    ): void => {
+      const ours = { name: args[0] ?? '', samples: runs.map((run) => metric(run.ours)) }
+      const theirs = { name: baselineArgs[0] ?? '', samples: runs.map((run) => metric(run.theirs)) }
       const goal = atMost === undefined || unit !== 'ms' ? {} : { goal: { atMost } }
       lines.push(
-        compared(`${words.join(' ')}: ${what}`, ours, theirs, { digits: 0, unit, ...goal }),
+        compareSamples(`${args.join(' ')}: ${label}`, ours, theirs, { digits: 0, unit, ...goal }),
       )
     }
-    line('time', ({ wallMs }) => wallMs, 'ms')
-    line('processor time', ({ cpuMs }) => cpuMs, 'ms')
-    line('peak memory', ({ peakBytes }) => peakBytes / 2 ** 20, 'MiB')
+    addComparison('time', ({ wallMs }) => wallMs, 'ms')
+    addComparison('processor time', ({ cpuMs }) => cpuMs, 'ms')
+    addComparison('peak memory', ({ peakBytes }) => peakBytes / 2 ** 20, 'MiB')
   }
   return lines
 }
 
 /** To the first line, for a key with very many changes and for one with ten. */
-async function history({ port, name }: MeasuredServer): Promise<Comparison> {
-  const often: number[] = []
-  const seldom: number[] = []
+async function measureHistory({ port, name }: MeasuredServer): Promise<Comparison> {
+  const manyChangesMs: number[] = []
+  const fewChangesMs: number[] = []
   for (let i = 0; i < rounds; i++) {
-    often.push(await firstLineMs(port, '/often'))
-    await setTimeout(calmMs)
-    seldom.push(await firstLineMs(port, '/seldom'))
-    await setTimeout(calmMs)
+    manyChangesMs.push(await firstLineMs(port, '/often'))
+    await setTimeout(settleMs)
+    fewChangesMs.push(await firstLineMs(port, '/seldom'))
+    await setTimeout(settleMs)
   }
   const sides = [
-    { name: 'many changes', samples: often },
-    { name: `${seldomCount} changes`, samples: seldom },
+    { name: 'many changes', samples: manyChangesMs },
+    { name: `${seldomCount} changes`, samples: fewChangesMs },
   ] as const
-  return compared(`history on ${name}, to the first line`, ...sides, { digits: 0, unit: 'ms' })
+  return compareSamples(`history on ${name}, to the first line`, ...sides, {
+    digits: 0,
+    unit: 'ms',
+  })
 }
 
 async function firstLineMs(port: number, key: string): Promise<number> {
   const env = { ...clientEnv(port), ETCDCTL_COMMAND_TIMEOUT: '60s' }
-  const started = performance.now()
-  const child = start(tsctl, ['history', key], { env, stdout: 'pipe' })
-  const ended = once(child, 'exit')
-  const limit = AbortSignal.timeout(runMaxMs)
-  limit.addEventListener('abort', () => child.kill('SIGKILL'))
+  const startMs = performance.now()
+  const child = startProgram(tsctl, ['history', key], { env, stdout: 'pipe' })
+  const exited = once(child, 'exit')
+  const timeout = AbortSignal.timeout(runTimeoutMs)
+  timeout.addEventListener('abort', () => child.kill('SIGKILL'))
   if (child.stdout === null) throw new Error('history has no output')
-  const isTold = await Promise.race([once(child.stdout, 'data').then(() => true), ended])
-  const wallMs = performance.now() - started
+  const hasOutput = await Promise.race([once(child.stdout, 'data').then(() => true), exited])
+  const wallMs = performance.now() - startMs
   child.kill('SIGKILL')
-  await ended
-  if (isTold !== true) throw new Error(`history ${key} ended without a line`)
+  await exited
+  if (hasOutput !== true) throw new Error(`history ${key} ended without a line`)
   return wallMs
 }

@@ -18,6 +18,6 @@ export const budgets = {
     txn: { rate: { atLeast: 2 }, cost: { atMost: 0.4 } },
   },
   /** Puts a second to three members, and the time within which 99 of 100 are answered. */
-  cluster: { rate: { atLeast: 1.8 }, slow: { atMost: 0.8 } },
+  cluster: { rate: { atLeast: 1.8 }, p99: { atMost: 0.8 } },
   serverStart: { atMost: 0.19 },
 } as const

@@ -10,9 +10,9 @@ import {
   startProcessCluster,
 } from '../test/support/cluster.js'
 import { budgets } from './budgets.js'
-import { compared } from './figures.js'
+import { compareSamples } from './comparison.js'
+import type { BenchContext } from './core-benchmarks.js'
 import type { LoadResult } from './load.js'
-import type { Bench } from './parts.js'
 
 const run = promisify(execFile)
 const seconds = 2
@@ -23,47 +23,49 @@ const loads = [
   { name: 'put to three members, one at a time', inFlight: 1, connections: 1 },
 ] as const
 
-export async function clusterLoad({ print }: Bench): Promise<void> {
-  await using ours = await start('tsctl')
-  await using theirs = await start('etcd')
+export async function benchCluster({ print }: BenchContext): Promise<void> {
+  await using ours = await startCluster('tsctl')
+  await using theirs = await startCluster('etcd')
   for (const { name, ...load } of loads) {
     const results: { ours: LoadResult; theirs: LoadResult }[] = []
-    for (const cluster of [ours, theirs]) await puts(cluster, load) // warms both up
+    for (const cluster of [ours, theirs]) await runPutLoad(cluster, load) // warms both up
     for (let i = 0; i < rounds; i++) {
-      results.push({ ours: await puts(ours, load), theirs: await puts(theirs, load) })
+      results.push({ ours: await runPutLoad(ours, load), theirs: await runPutLoad(theirs, load) })
     }
-    const sides = (figure: (result: LoadResult) => number) =>
+    const sides = (metric: (result: LoadResult) => number) =>
       [
-        { name: 'tsctl', samples: results.map((each) => figure(each.ours)) },
-        { name: 'etcd', samples: results.map((each) => figure(each.theirs)) },
+        { name: 'tsctl', samples: results.map((round) => metric(round.ours)) },
+        { name: 'etcd', samples: results.map((round) => metric(round.theirs)) },
       ] as const
     const goals = load.inFlight > 1 ? budgets.cluster : undefined
-    const time = { digits: 2, unit: 'ms' }
-    const slow = { ...time, goal: goals?.slow }
-    print(compared(name, ...sides(rateOf), { digits: 0, unit: '/s', goal: goals?.rate }))
-    print(compared(`${name}: latency, median`, ...sides(({ p50Ms }) => p50Ms), time))
-    print(compared(`${name}: latency, 99 of 100`, ...sides(({ p99Ms }) => p99Ms), slow))
+    const latencyOptions = { digits: 2, unit: 'ms' }
+    const p99Options = { ...latencyOptions, goal: goals?.p99 }
+    print(compareSamples(name, ...sides(rateOf), { digits: 0, unit: '/s', goal: goals?.rate }))
+    print(
+      compareSamples(`${name}: latency, median`, ...sides(({ p50Ms }) => p50Ms), latencyOptions),
+    )
+    print(compareSamples(`${name}: latency, 99 of 100`, ...sides(({ p99Ms }) => p99Ms), p99Options))
   }
 }
 
 const rateOf = ({ calls, seconds }: LoadResult): number => calls / seconds
 
 /** With the defaults of both: every member syncs its log. */
-function start(program: Program): Promise<ProcessCluster> {
+function startCluster(program: Program): Promise<ProcessCluster> {
   return startProcessCluster({
     programs: [program, program, program],
     ownFlags: ['--log-level=warn'],
   })
 }
 
-async function puts(
+async function runPutLoad(
   cluster: ProcessCluster,
   { inFlight, connections }: { inFlight: number; connections: number },
 ): Promise<LoadResult> {
   const leader = await leaderOf(cluster.members)
   const generator = path.join(import.meta.dirname, 'load.ts')
   const port = new URL(leader.clientUrl).port
-  const settings = [port, 'put', seconds, inFlight, connections].map(String)
-  const { stdout } = await run(process.execPath, ['--import', 'tsx', generator, ...settings])
+  const args = [port, 'put', seconds, inFlight, connections].map(String)
+  const { stdout } = await run(process.execPath, ['--import', 'tsx', generator, ...args])
   return JSON.parse(stdout) as LoadResult
 }

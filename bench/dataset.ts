@@ -2,7 +2,7 @@
 // transaction, a few transactions at a time.
 import { connect } from '../src/sdk/index.js'
 
-const keysATransaction = 100
+const keysPerTransaction = 100
 const transactionsInFlight = 8
 
 export interface Dataset {
@@ -11,16 +11,19 @@ export interface Dataset {
   valueBytes: number
 }
 
-export async function fill(port: number, { prefix, count, valueBytes }: Dataset): Promise<void> {
+export async function loadDataset(
+  port: number,
+  { prefix, count, valueBytes }: Dataset,
+): Promise<void> {
   const connection = await connect({ endpoints: [`127.0.0.1:${port}`] })
   const value = Buffer.alloc(valueBytes, 'v')
-  let next = 0
+  let nextIndex = 0
   const worker = async (): Promise<void> => {
-    while (next < count) {
-      const first = next
-      next = Math.min(count, first + keysATransaction)
-      const success = Array.from({ length: next - first }, (_, i) => ({
-        request_put: { key: Buffer.from(prefix + String(first + i).padStart(9, '0')), value },
+    while (nextIndex < count) {
+      const firstIndex = nextIndex
+      nextIndex = Math.min(count, firstIndex + keysPerTransaction)
+      const success = Array.from({ length: nextIndex - firstIndex }, (_, i) => ({
+        request_put: { key: Buffer.from(prefix + String(firstIndex + i).padStart(9, '0')), value },
       }))
       await connection.kv.txn({ success })
     }

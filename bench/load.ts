@@ -65,7 +65,7 @@ async function main([portText, kindText, seconds, inFlight, connections]: readon
     { length: Number(connections) },
     () => new RawClient(port, methods[kind], fail),
   )
-  const result = await load(clients, requests, {
+  const result = await runLoad(clients, requests, {
     seconds: Number(seconds),
     inFlight: Number(inFlight),
   })
@@ -73,36 +73,36 @@ async function main([portText, kindText, seconds, inFlight, connections]: readon
   process.stdout.write(`${JSON.stringify(result)}\n`)
 }
 
-async function load(
+async function runLoad(
   clients: readonly RawClient[],
   requests: readonly Uint8Array[],
   { seconds, inFlight }: { seconds: number; inFlight: number },
 ): Promise<LoadResult> {
   const latencies: number[] = []
   const cpuBefore = process.cpuUsage()
-  const started = performance.now()
-  const until = started + seconds * 1000
-  const over = new EventTarget()
-  let next = 0
-  let left = inFlight
-  const begin = (client: RawClient): void => {
-    const sent = performance.now()
+  const startMs = performance.now()
+  const endMs = startMs + seconds * 1000
+  const completion = new EventTarget()
+  let nextIndex = 0
+  let activeCount = inFlight
+  const sendNext = (client: RawClient): void => {
+    const sentAtMs = performance.now()
     // A stride apart from the order of insertion, so that neighbors are not asked in turn.
-    const request = requests[(next++ * 4099) % requests.length] as Uint8Array
+    const request = requests[(nextIndex++ * 4099) % requests.length] as Uint8Array
     client.call(request, (isOk) => {
       const now = performance.now()
       if (!isOk) fail(new Error('the server refused a call'))
-      latencies.push(now - sent)
-      if (now < until) begin(client)
-      else if (--left === 0) over.dispatchEvent(new Event('over'))
+      latencies.push(now - sentAtMs)
+      if (now < endMs) sendNext(client)
+      else if (--activeCount === 0) completion.dispatchEvent(new Event('over'))
     })
   }
-  for (let i = 0; i < inFlight; i++) begin(clients[i % clients.length] as RawClient)
-  await once(over, 'over')
-  const wallSeconds = (performance.now() - started) / 1000
+  for (let i = 0; i < inFlight; i++) sendNext(clients[i % clients.length] as RawClient)
+  await once(completion, 'over')
+  const wallSeconds = (performance.now() - startMs) / 1000
   const { user, system } = process.cpuUsage(cpuBefore)
   const sorted = Float64Array.from(latencies).sort()
-  const quantile = (part: number) => sorted[Math.floor(part * (sorted.length - 1))] ?? 0
+  const quantile = (fraction: number) => sorted[Math.floor(fraction * (sorted.length - 1))] ?? 0
   return {
     calls: latencies.length,
     seconds: wallSeconds,

@@ -4,59 +4,61 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { cpus, tmpdir } from 'node:os'
 import path from 'node:path'
-import { backups } from './backup.js'
-import { browse } from './browse.js'
-import { clients } from './client.js'
-import { clusterLoad } from './cluster.js'
-import { fill } from './dataset.js'
-import { lineText, type Print } from './figures.js'
-import { growth } from './growth.js'
-import { imports } from './imports.js'
-import { page } from './page.js'
+import { benchBackup } from './backup.js'
+import { benchBrowse } from './browse.js'
+import { benchClients } from './client.js'
+import { benchCluster } from './cluster.js'
+import { formatComparison, type Print } from './comparison.js'
 import {
-  type Bench,
-  largeGet,
+  type BenchContext,
+  benchLargeGet,
+  benchManyPuts,
+  benchServerLoad,
+  benchServerStart,
+  benchSnapshotSave,
+  benchWatch,
   largeKeys,
-  manyPuts,
-  serverLoad,
-  serverStart,
-  snapshotSave,
-  watchEvents,
-} from './parts.js'
+} from './core-benchmarks.js'
+import { loadDataset } from './dataset.js'
+import { benchGrowth } from './growth.js'
+import { benchImportExport } from './imports.js'
 import { isInstalled } from './processes.js'
-import { screen } from './screen.js'
 import { bundledServer, startServer } from './servers.js'
-import { shortCommands } from './short-commands.js'
-import { snapshotFiles } from './snapshot-files.js'
+import { benchShortCommands } from './short-commands.js'
+import { benchSnapshotFiles } from './snapshot-files.js'
+import { benchTerminalUi } from './terminal-ui.js'
+import { benchWebUi } from './web-ui.js'
 
-interface Part {
-  run(bench: Bench): Promise<void>
+interface Benchmark {
+  run(bench: BenchContext): Promise<void>
   needsEtcd: boolean
 }
 
-const parts: Readonly<Record<string, Part>> = {
-  get: { run: shortCommands, needsEtcd: false },
-  server: { run: serverLoad, needsEtcd: true },
-  client: { run: clients, needsEtcd: false },
-  cluster: { run: clusterLoad, needsEtcd: true },
-  start: { run: serverStart, needsEtcd: true },
-  puts: { run: manyPuts, needsEtcd: true },
-  large: { run: largeGet, needsEtcd: true },
-  watch: { run: watchEvents, needsEtcd: true },
-  snapshot: { run: snapshotSave, needsEtcd: true },
-  files: { run: snapshotFiles, needsEtcd: true },
-  import: { run: imports, needsEtcd: true },
-  browse: { run: browse, needsEtcd: false },
-  page: { run: page, needsEtcd: false },
-  screen: { run: screen, needsEtcd: false },
-  growth: { run: growth, needsEtcd: false },
-  backup: { run: backups, needsEtcd: false },
+const benchmarks: Readonly<Record<string, Benchmark>> = {
+  get: { run: benchShortCommands, needsEtcd: false },
+  server: { run: benchServerLoad, needsEtcd: true },
+  client: { run: benchClients, needsEtcd: false },
+  cluster: { run: benchCluster, needsEtcd: true },
+  start: { run: benchServerStart, needsEtcd: true },
+  puts: { run: benchManyPuts, needsEtcd: true },
+  large: { run: benchLargeGet, needsEtcd: true },
+  watch: { run: benchWatch, needsEtcd: true },
+  snapshot: { run: benchSnapshotSave, needsEtcd: true },
+  files: { run: benchSnapshotFiles, needsEtcd: true },
+  import: { run: benchImportExport, needsEtcd: true },
+  browse: { run: benchBrowse, needsEtcd: false },
+  page: { run: benchWebUi, needsEtcd: false },
+  screen: { run: benchTerminalUi, needsEtcd: false },
+  growth: { run: benchGrowth, needsEtcd: false },
+  backup: { run: benchBackup, needsEtcd: false },
 }
 
-async function main(words: readonly string[]): Promise<void> {
-  const unknown = words.find((word) => parts[word] === undefined)
-  if (unknown !== undefined) {
-    console.error(`no part is called ${unknown}; there are: ${Object.keys(parts).join(', ')}`)
+async function main(names: readonly string[]): Promise<void> {
+  const unknownName = names.find((arg) => benchmarks[arg] === undefined)
+  if (unknownName !== undefined) {
+    console.error(
+      `no part is called ${unknownName}; there are: ${Object.keys(benchmarks).join(', ')}`,
+    )
     process.exitCode = 1
     return
   }
@@ -64,20 +66,22 @@ async function main(words: readonly string[]): Promise<void> {
   const dir = mkdtempSync(path.join(tmpdir(), 'tsctl-bench-files-'))
   try {
     await using server = await startServer(bundledServer)
-    const print: Print = (line) => console.log(typeof line === 'string' ? line : lineText(line))
-    let filling: Promise<void> | undefined
-    const needLargeKeys = () => {
-      filling ??= fill(server.port, largeKeys)
-      return filling
+    const print: Print = (line) =>
+      console.log(typeof line === 'string' ? line : formatComparison(line))
+    let largeKeysLoading: Promise<void> | undefined
+    const ensureLargeKeys = () => {
+      largeKeysLoading ??= loadDataset(server.port, largeKeys)
+      return largeKeysLoading
     }
-    const bench: Bench = { hasEtcd, dir, server, needLargeKeys, print }
+    const bench: BenchContext = { hasEtcd, dir, server, ensureLargeKeys, print }
     print(`Node ${process.version}, ${cpus().length} processors, data in ${tmpdir()}`)
     print('Figures are medians (smallest-largest); x is the first divided by the second.')
-    for (const name of words.length > 0 ? words : Object.keys(parts)) {
-      const part = parts[name]
-      if (part === undefined) continue
-      if (part.needsEtcd && !hasEtcd) print(`${name}: SKIPPED, etcd and etcdctl are not installed`)
-      else await runPart(name, part, bench)
+    for (const name of names.length > 0 ? names : Object.keys(benchmarks)) {
+      const benchmark = benchmarks[name]
+      if (benchmark === undefined) continue
+      if (benchmark.needsEtcd && !hasEtcd)
+        print(`${name}: SKIPPED, etcd and etcdctl are not installed`)
+      else await runBenchmark(name, benchmark, bench)
     }
   } finally {
     rmSync(dir, { recursive: true, force: true })
@@ -85,9 +89,13 @@ async function main(words: readonly string[]): Promise<void> {
 }
 
 /** A part that fails says so, and the others still run. */
-async function runPart(name: string, part: Part, bench: Bench): Promise<void> {
+async function runBenchmark(
+  name: string,
+  benchmark: Benchmark,
+  bench: BenchContext,
+): Promise<void> {
   try {
-    await part.run(bench)
+    await benchmark.run(bench)
   } catch (error) {
     bench.print(`${name}: FAILED, ${(error as Error).message}`)
     process.exitCode = 1

@@ -9,22 +9,22 @@ import { checkout } from '../test/support/program.js'
 /** A program with the words that come before all others. */
 export interface Program {
   readonly name: string
-  readonly words: readonly string[]
+  readonly argv: readonly string[]
 }
 
 export const tsctl: Program = {
   name: 'tsctl',
-  words: [process.execPath, path.join(checkout, 'bin/tsctl.js')],
+  argv: [process.execPath, path.join(checkout, 'bin/tsctl.js')],
 }
-export const etcdctl: Program = { name: 'etcdctl', words: ['etcdctl'] }
+export const etcdctl: Program = { name: 'etcdctl', argv: ['etcdctl'] }
 /** From etcd 3.5 on; the only one for files from 3.6 on. */
-export const etcdutl: Program = { name: 'etcdutl', words: ['etcdutl'] }
-export const bareNode: Program = { name: 'node -e 0', words: [process.execPath, '-e', '0'] }
+export const etcdutl: Program = { name: 'etcdutl', argv: ['etcdutl'] }
+export const bareNode: Program = { name: 'node -e 0', argv: [process.execPath, '-e', '0'] }
 
 /** Ten times what the longest run takes on a slow machine: what takes longer hangs. */
-export const runMaxMs = 300_000
+export const runTimeoutMs = 300_000
 
-export interface Run {
+export interface RunMetrics {
   wallMs: number
   /** Processor time; 0 where the system does not tell. */
   cpuMs: number
@@ -43,52 +43,57 @@ export const clientEnv = (port: number): NodeJS.ProcessEnv => ({
   ETCDCTL_ENDPOINTS: `127.0.0.1:${port}`,
 })
 
-export function start(
-  { words }: Program,
+export function startProgram(
+  { argv }: Program,
   args: readonly string[],
   { env, stdout }: { env: NodeJS.ProcessEnv; stdout: 'ignore' | 'pipe' | number },
 ): ChildProcess {
-  const [command = '', ...first] = words
-  const child = spawn(command, [...first, ...args], { env, stdio: ['ignore', stdout, 'pipe'] })
+  const [command = '', ...leadingArgs] = argv
+  const child = spawn(command, [...leadingArgs, ...args], {
+    env,
+    stdio: ['ignore', stdout, 'pipe'],
+  })
   child.stderr?.resume()
   return child
 }
 
 /** Runs to the end, standard output into `file` if there is one. A failing run fails the bench. */
-export async function measured(
+export async function measureRun(
   program: Program,
   args: readonly string[],
   { env, file }: { env: NodeJS.ProcessEnv; file?: string },
-): Promise<Run> {
+): Promise<RunMetrics> {
   const output = file === undefined ? undefined : openSync(file, 'w')
-  const started = performance.now()
-  const child = start(program, args, { env, stdout: output ?? 'ignore' })
-  const use = watchUse(child)
-  const limit = setTimeout(() => child.kill('SIGKILL'), runMaxMs)
-  let complaint = ''
-  child.stderr?.on('data', (piece: Buffer) => {
-    complaint += piece.toString()
+  const startMs = performance.now()
+  const child = startProgram(program, args, { env, stdout: output ?? 'ignore' })
+  const usageSampler = sampleUsage(child)
+  const killTimer = setTimeout(() => child.kill('SIGKILL'), runTimeoutMs)
+  let stderrText = ''
+  child.stderr?.on('data', (chunk: Buffer) => {
+    stderrText += chunk.toString()
   })
   const [code, signal] = await once(child, 'exit')
-  const wallMs = performance.now() - started
-  clearTimeout(limit)
+  const wallMs = performance.now() - startMs
+  clearTimeout(killTimer)
   if (output !== undefined) closeSync(output)
   if (code !== 0)
-    throw new Error(`${program.name} ${args.join(' ')} ended with ${code ?? signal}: ${complaint}`)
-  return { wallMs, ...use.stop() }
+    throw new Error(
+      `${program.name} ${args.join(' ')} exited with ${code ?? signal}: ${stderrText}`,
+    )
+  return { wallMs, ...usageSampler.stop() }
 }
 
 /**
  * Reads now and then what a process used so far. Both figures only rise, so what is missed is what
  * they grow by in the last moments.
  */
-function watchUse(child: ChildProcess): { stop(): Pick<Run, 'cpuMs' | 'peakBytes'> } {
+function sampleUsage(child: ChildProcess): { stop(): Pick<RunMetrics, 'cpuMs' | 'peakBytes'> } {
   let [cpuMs, peakBytes] = [0, 0]
-  const look = () => {
+  const sample = () => {
     cpuMs = Math.max(cpuMs, cpuSeconds(child.pid ?? 0) * 1000)
     peakBytes = Math.max(peakBytes, statusKilobytes(child.pid, 'VmHWM') * 1024)
   }
-  const timer = setInterval(look, 10)
+  const timer = setInterval(sample, 10)
   return {
     stop() {
       clearInterval(timer)
@@ -117,11 +122,11 @@ export function cpuSeconds(pid: number): number {
     const text = readFileSync(`/proc/${pid}/stat`, 'latin1')
     // The fields after the command name, which may hold anything: user and system time are 14, 15.
     const fields = text.slice(text.lastIndexOf(')') + 2).split(' ')
-    return (Number(fields[11]) + Number(fields[12])) / ticksASecond
+    return (Number(fields[11]) + Number(fields[12])) / ticksPerSecond
   } catch {
     return 0
   }
 }
 
 /** USER_HZ, which is 100 on every Linux there is. */
-const ticksASecond = 100
+const ticksPerSecond = 100

@@ -5,51 +5,51 @@
 //
 // Not for anything but measuring: no TLS, requests of at most one frame, any refusal is fatal.
 import net from 'node:net'
-import { Rising } from '../src/protocol/grpc/rising.js'
+import { SortedIdMap } from '../src/protocol/grpc/sorted-id-map.js'
 
 const frameType = { data: 0, headers: 1, reset: 3, settings: 4, ping: 6, goaway: 7, window: 8 }
 const flag = { endStream: 1, ack: 1, endHeaders: 4 }
-const frameHeadBytes = 9
-const messageHeadBytes = 5
+const frameHeaderBytes = 9
+const messageHeaderBytes = 5
 /** Both windows are opened so far that they never stand in the way. */
 const windowBytes = 2 ** 30
 /** What a server lets a connection send before it says more (RFC 9113 6.9.2). */
 const initialWindowBytes = 65_535
 
 /** Told when a call is over; false: the server refused it. */
-type Done = (isOk: boolean) => void
+type CallCallback = (isOk: boolean) => void
 
 interface PendingCall {
   hasMessage: boolean
-  done: Done
+  done: CallCallback
 }
 
 export class RawClient {
   readonly #socket: net.Socket
   readonly #firstHeaders: Buffer
   readonly #laterHeaders = Buffer.from([0x83, 0x86, 0xc1, 0xc0, 0xbf, 0xbe])
-  readonly #calls = new Rising<PendingCall>()
-  readonly #onEnd: (error: Error) => void
+  readonly #calls = new SortedIdMap<PendingCall>()
+  readonly #onClose: (error: Error) => void
   #nextStream = 1
   #sendWindow = initialWindowBytes
-  #received = 0
-  #rest: Buffer | undefined
-  #out: Buffer[] = []
-  #isCollecting = false
+  #receivedBytes = 0
+  #partialFrame: Buffer | undefined
+  #pendingFrames: Buffer[] = []
+  #isBatching = false
 
   /** `onEnd` is called once, when the connection is of no more use. */
-  constructor(port: number, path: string, onEnd: (error: Error) => void) {
-    this.#onEnd = onEnd
-    this.#firstHeaders = indexedHeaders(path, `127.0.0.1:${port}`)
+  constructor(port: number, path: string, onClose: (error: Error) => void) {
+    this.#onClose = onClose
+    this.#firstHeaders = encodeFirstHeaders(path, `127.0.0.1:${port}`)
     this.#socket = net.connect({ port, host: '127.0.0.1' })
     this.#socket.setNoDelay(true)
-    this.#socket.on('data', (piece: Buffer) => this.#read(piece))
-    this.#socket.on('error', (error) => onEnd(error))
-    this.#socket.on('close', () => onEnd(new Error('the server closed the connection')))
+    this.#socket.on('data', (chunk: Buffer) => this.#read(chunk))
+    this.#socket.on('error', (error) => onClose(error))
+    this.#socket.on('close', () => onClose(new Error('the server closed the connection')))
     const settings = Buffer.from([0, 2, 0, 0, 0, 0, 0, 4, 0, 0, 0, 0])
     settings.writeUInt32BE(windowBytes, 8)
     this.#send(Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n'))
-    this.#send(framed({ type: frameType.settings, flags: 0, stream: 0 }, settings))
+    this.#send(encodeFrame({ type: frameType.settings, flags: 0, stream: 0 }, settings))
     this.#openWindow(windowBytes)
   }
 
@@ -58,21 +58,27 @@ export class RawClient {
     return this.#calls.size
   }
 
-  call(message: Uint8Array, done: Done): void {
+  call(message: Uint8Array, done: CallCallback): void {
     const stream = this.#nextStream
     this.#nextStream += 2
     this.#calls.add(stream, { hasMessage: false, done })
     const headers = stream === 1 ? this.#firstHeaders : this.#laterHeaders
-    const size = messageHeadBytes + message.length
+    const size = messageHeaderBytes + message.length
     this.#sendWindow -= size
-    if (this.#sendWindow < 0) this.#onEnd(new Error('more in flight than the window holds'))
-    const out = Buffer.alloc(2 * frameHeadBytes + headers.length + size)
-    const head = { type: frameType.headers, flags: flag.endHeaders, stream }
-    const at = writeHead(out, 0, head, headers.length) + headers.copy(out, frameHeadBytes)
-    const body = writeHead(out, at, { type: frameType.data, flags: flag.endStream, stream }, size)
-    out.writeUInt32BE(message.length, body + 1)
-    out.set(message, body + messageHeadBytes)
-    this.#send(out)
+    if (this.#sendWindow < 0) this.#onClose(new Error('more in flight than the window holds'))
+    const frames = Buffer.alloc(2 * frameHeaderBytes + headers.length + size)
+    const header = { type: frameType.headers, flags: flag.endHeaders, stream }
+    const offset =
+      writeFrameHeader(frames, 0, header, headers.length) + headers.copy(frames, frameHeaderBytes)
+    const bodyOffset = writeFrameHeader(
+      frames,
+      offset,
+      { type: frameType.data, flags: flag.endStream, stream },
+      size,
+    )
+    frames.writeUInt32BE(message.length, bodyOffset + 1)
+    frames.set(message, bodyOffset + messageHeaderBytes)
+    this.#send(frames)
   }
 
   close(): void {
@@ -80,71 +86,76 @@ export class RawClient {
     this.#socket.destroy()
   }
 
-  #read(piece: Buffer): void {
-    const input = this.#rest === undefined ? piece : Buffer.concat([this.#rest, piece])
-    let at = 0
-    this.#isCollecting = true
-    while (input.length - at >= frameHeadBytes) {
-      const end = at + frameHeadBytes + input.readUIntBE(at, 3)
+  #read(chunk: Buffer): void {
+    const input =
+      this.#partialFrame === undefined ? chunk : Buffer.concat([this.#partialFrame, chunk])
+    let offset = 0
+    this.#isBatching = true
+    while (input.length - offset >= frameHeaderBytes) {
+      const end = offset + frameHeaderBytes + input.readUIntBE(offset, 3)
       if (end > input.length) break
-      this.#frame(input, at, end)
-      at = end
+      this.#handleFrame(input, offset, end)
+      offset = end
     }
-    this.#rest = at === input.length ? undefined : input.subarray(at)
-    this.#isCollecting = false
+    this.#partialFrame = offset === input.length ? undefined : input.subarray(offset)
+    this.#isBatching = false
     this.#flush()
   }
 
-  #frame(input: Buffer, at: number, end: number): void {
-    const type = input[at + 3]
-    const flags = input[at + 4] ?? 0
-    const stream = input.readUInt32BE(at + 5)
-    const body = input.subarray(at + frameHeadBytes, end)
+  #handleFrame(input: Buffer, offset: number, end: number): void {
+    const type = input[offset + 3]
+    const flags = input[offset + 4] ?? 0
+    const stream = input.readUInt32BE(offset + 5)
+    const body = input.subarray(offset + frameHeaderBytes, end)
     if (type === frameType.data || type === frameType.headers) {
-      this.#answer(stream, type === frameType.data ? body.length : 0, flags)
+      this.#handleResponseFrame(stream, type === frameType.data ? body.length : 0, flags)
     } else if (type === frameType.window && stream === 0) {
       this.#sendWindow += body.readUInt32BE()
     } else if (type === frameType.settings && (flags & flag.ack) === 0) {
-      this.#send(framed({ type, flags: flag.ack, stream: 0 }, Buffer.alloc(0)))
+      this.#send(encodeFrame({ type, flags: flag.ack, stream: 0 }, Buffer.alloc(0)))
     } else if (type === frameType.ping && (flags & flag.ack) === 0) {
-      this.#send(framed({ type, flags: flag.ack, stream: 0 }, body))
+      this.#send(encodeFrame({ type, flags: flag.ack, stream: 0 }, body))
     } else if (type === frameType.goaway) {
-      this.#onEnd(new Error('the server said GOAWAY'))
+      this.#onClose(new Error('the server said GOAWAY'))
     } else if (type === frameType.reset) {
-      this.#over(stream)
+      this.#completeCall(stream)
     }
   }
 
-  #answer(stream: number, bodyBytes: number, flags: number): void {
+  #handleResponseFrame(stream: number, bodyBytes: number, flags: number): void {
     const call = this.#calls.get(stream)
-    if (call !== undefined && bodyBytes >= messageHeadBytes) call.hasMessage = true
-    this.#received += bodyBytes
-    if (this.#received > windowBytes / 2) this.#openWindow(this.#received)
-    if ((flags & flag.endStream) !== 0) this.#over(stream)
+    if (call !== undefined && bodyBytes >= messageHeaderBytes) call.hasMessage = true
+    this.#receivedBytes += bodyBytes
+    if (this.#receivedBytes > windowBytes / 2) this.#openWindow(this.#receivedBytes)
+    if ((flags & flag.endStream) !== 0) this.#completeCall(stream)
   }
 
   /** A refusal is a status without a message. */
-  #over(stream: number): void {
-    const call = this.#calls.take(stream)
+  #completeCall(stream: number): void {
+    const call = this.#calls.remove(stream)
     call?.done(call.hasMessage)
   }
 
   #openWindow(bytes: number): void {
     const increment = Buffer.alloc(4)
     increment.writeUInt32BE(bytes)
-    this.#received = 0
-    this.#send(framed({ type: frameType.window, flags: 0, stream: 0 }, increment))
+    this.#receivedBytes = 0
+    this.#send(encodeFrame({ type: frameType.window, flags: 0, stream: 0 }, increment))
   }
 
   #send(frame: Buffer): void {
-    if (this.#out.length === 0 && !this.#isCollecting) process.nextTick(() => this.#flush())
-    this.#out.push(frame)
+    if (this.#pendingFrames.length === 0 && !this.#isBatching) process.nextTick(() => this.#flush())
+    this.#pendingFrames.push(frame)
   }
 
   #flush(): void {
-    if (this.#out.length === 0) return
-    this.#socket.write(this.#out.length === 1 ? (this.#out[0] as Buffer) : Buffer.concat(this.#out))
-    this.#out = []
+    if (this.#pendingFrames.length === 0) return
+    this.#socket.write(
+      this.#pendingFrames.length === 1
+        ? (this.#pendingFrames[0] as Buffer)
+        : Buffer.concat(this.#pendingFrames),
+    )
+    this.#pendingFrames = []
   }
 }
 
@@ -152,41 +163,46 @@ export class RawClient {
  * The headers of the first call: :method POST and :scheme http from the static table, four more
  * that enter the dynamic table. The last to enter has index 62, hence laterHeaders above.
  */
-function indexedHeaders(path: string, authority: string): Buffer {
+function encodeFirstHeaders(path: string, authority: string): Buffer {
   return Buffer.concat([
     Buffer.from([0x83, 0x86]),
     Buffer.from([0x40 | 4]),
-    hpackText(path),
+    hpackString(path),
     Buffer.from([0x40 | 1]),
-    hpackText(authority),
+    hpackString(authority),
     Buffer.from([0x40 | 31]),
-    hpackText('application/grpc'),
+    hpackString('application/grpc'),
     Buffer.from([0x40]),
-    hpackText('te'),
-    hpackText('trailers'),
+    hpackString('te'),
+    hpackString('trailers'),
   ])
 }
 
 /** Up to 126 bytes, as they are. */
-const hpackText = (text: string): Buffer =>
+const hpackString = (text: string): Buffer =>
   Buffer.concat([Buffer.from([text.length]), Buffer.from(text)])
 
-interface FrameHead {
+interface FrameHeader {
   type: number
   flags: number
   stream: number
 }
 
-function framed(head: FrameHead, body: Uint8Array): Buffer {
-  const frame = Buffer.alloc(frameHeadBytes + body.length)
-  frame.set(body, writeHead(frame, 0, head, body.length))
+function encodeFrame(header: FrameHeader, body: Uint8Array): Buffer {
+  const frame = Buffer.alloc(frameHeaderBytes + body.length)
+  frame.set(body, writeFrameHeader(frame, 0, header, body.length))
   return frame
 }
 
-function writeHead(into: Buffer, at: number, head: FrameHead, size: number): number {
-  into.writeUIntBE(size, at, 3)
-  into[at + 3] = head.type
-  into[at + 4] = head.flags
-  into.writeUInt32BE(head.stream, at + 5)
-  return at + frameHeadBytes
+function writeFrameHeader(
+  target: Buffer,
+  offset: number,
+  header: FrameHeader,
+  size: number,
+): number {
+  target.writeUIntBE(size, offset, 3)
+  target[offset + 3] = header.type
+  target[offset + 4] = header.flags
+  target.writeUInt32BE(header.stream, offset + 5)
+  return offset + frameHeaderBytes
 }

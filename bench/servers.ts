@@ -7,7 +7,7 @@ import net from 'node:net'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { PutRequest } from '../src/protocol/etcd/gen/rpc.js'
-import { type Program, start, tsctl } from './processes.js'
+import { type Program, startProgram, tsctl } from './processes.js'
 import { RawClient } from './raw-client.js'
 
 export interface MeasuredServer extends AsyncDisposable {
@@ -20,12 +20,12 @@ export interface MeasuredServer extends AsyncDisposable {
   readonly startMs: number
 }
 
-interface Kind {
+interface ServerKind {
   readonly program: Program
-  args(at: { port: number; peerPort: number; dataDir: string }): string[]
+  args(location: { port: number; peerPort: number; dataDir: string }): string[]
 }
 
-export const bundledServer: Kind = {
+export const bundledServer: ServerKind = {
   program: tsctl,
   args: ({ port, dataDir }) => [
     'server',
@@ -36,30 +36,30 @@ export const bundledServer: Kind = {
   ],
 }
 
-const tls = path.join(import.meta.dirname, '../fixtures/tls')
+const tlsFixtures = path.join(import.meta.dirname, '../fixtures/tls')
 
 /** What a client needs for the other port of `secureServer`. */
 export const tlsFlags: readonly string[] = [
-  `--cacert=${path.join(tls, 'ca.crt')}`,
-  `--cert=${path.join(tls, 'client.crt')}`,
-  `--key=${path.join(tls, 'client.key')}`,
+  `--cacert=${path.join(tlsFixtures, 'ca.crt')}`,
+  `--cert=${path.join(tlsFixtures, 'client.crt')}`,
+  `--key=${path.join(tlsFixtures, 'client.key')}`,
 ]
 
 /** Speaks TLS at its second port. */
-export const secureServer: Kind = {
+export const secureServer: ServerKind = {
   program: tsctl,
   args: ({ port, peerPort, dataDir }) => [
     ...['server', `--data-dir=${dataDir}`, '--listen-peer-urls=', '--log-level=error'],
     `--listen-client-urls=http://127.0.0.1:${port},https://127.0.0.1:${peerPort}`,
-    `--cert-file=${path.join(tls, 'server.crt')}`,
-    `--key-file=${path.join(tls, 'server.key')}`,
-    `--trusted-ca-file=${path.join(tls, 'ca.crt')}`,
+    `--cert-file=${path.join(tlsFixtures, 'server.crt')}`,
+    `--key-file=${path.join(tlsFixtures, 'server.key')}`,
+    `--trusted-ca-file=${path.join(tlsFixtures, 'ca.crt')}`,
     '--client-cert-auth',
   ],
 }
 
-export const etcd: Kind = {
-  program: { name: 'etcd', words: ['etcd'] },
+export const etcd: ServerKind = {
+  program: { name: 'etcd', argv: ['etcd'] },
   args: ({ port, peerPort, dataDir }) => [
     `--data-dir=${dataDir}`,
     `--listen-client-urls=http://127.0.0.1:${port}`,
@@ -73,58 +73,61 @@ export const etcd: Kind = {
 }
 
 /** etcd, or the tsctl built in the folder OTHER_TSCTL, to see what a change costs. */
-export function loadRival(): Kind {
+export function baselineServer(): ServerKind {
   const { OTHER_TSCTL: folder } = process.env
   if (folder === undefined) return etcd
-  const words = [process.execPath, path.join(folder, 'bin/tsctl.js')]
-  return { ...bundledServer, program: { name: 'other tsctl', words } }
+  const argv = [process.execPath, path.join(folder, 'bin/tsctl.js')]
+  return { ...bundledServer, program: { name: 'other tsctl', argv } }
 }
 
-export async function startServer({ program, args }: Kind): Promise<MeasuredServer> {
+export async function startServer({ program, args }: ServerKind): Promise<MeasuredServer> {
   const dir = mkdtempSync(path.join(tmpdir(), 'tsctl-bench-'))
   const [port, peerPort] = await freePorts()
-  const words = args({ port, peerPort, dataDir: path.join(dir, 'data') })
-  const started = performance.now()
-  const child = start(program, words, { env: { PATH: process.env.PATH }, stdout: 'ignore' })
-  let complaint = ''
-  child.stderr?.on('data', (piece: Buffer) => {
-    complaint = (complaint + piece.toString()).slice(-4096)
+  const serverArgs = args({ port, peerPort, dataDir: path.join(dir, 'data') })
+  const spawnedAtMs = performance.now()
+  const child = startProgram(program, serverArgs, {
+    env: { PATH: process.env.PATH },
+    stdout: 'ignore',
   })
-  while (!(await isPutAnswered(port))) {
-    if (child.exitCode !== null) throw new Error(`${program.name} did not start: ${complaint}`)
+  let stderrText = ''
+  child.stderr?.on('data', (chunk: Buffer) => {
+    stderrText = (stderrText + chunk.toString()).slice(-4096)
+  })
+  while (!(await tryPut(port))) {
+    if (child.exitCode !== null) throw new Error(`${program.name} did not start: ${stderrText}`)
   }
   return {
     name: program.name,
     port,
     peerPort,
     pid: child.pid ?? 0,
-    startMs: performance.now() - started,
+    startMs: performance.now() - spawnedAtMs,
     async [Symbol.asyncDispose]() {
-      await ended(child)
+      await killAndWait(child)
       rmSync(dir, { recursive: true, force: true })
     },
   }
 }
 
-async function ended(child: ChildProcess): Promise<void> {
+async function killAndWait(child: ChildProcess): Promise<void> {
   if (child.exitCode !== null || child.signalCode !== null) return
   child.kill('SIGKILL')
   await once(child, 'exit')
 }
 
 /** How soon after a refused connection the next one is tried. */
-const redialMs = 2
+const reconnectDelayMs = 2
 
-async function isPutAnswered(port: number): Promise<boolean> {
+async function tryPut(port: number): Promise<boolean> {
   const request = PutRequest.fromPartial({ key: Buffer.from('bench/first') })
   let client: RawClient | undefined
-  const isAnswered = await new Promise<boolean>((resolve) => {
+  const succeeded = await new Promise<boolean>((resolve) => {
     client = new RawClient(port, '/etcdserverpb.KV/Put', () => resolve(false))
     client.call(PutRequest.encode(request).finish(), resolve)
   })
   client?.close()
-  if (!isAnswered) await new Promise((resolve) => setTimeout(resolve, redialMs))
-  return isAnswered
+  if (!succeeded) await new Promise((resolve) => setTimeout(resolve, reconnectDelayMs))
+  return succeeded
 }
 
 /** Two ports that were free a moment ago. */

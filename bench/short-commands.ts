@@ -8,9 +8,17 @@ import path from 'node:path'
 import { promisify } from 'node:util'
 import { checkout } from '../test/support/program.js'
 import { budgets } from './budgets.js'
-import { compared, type Goal } from './figures.js'
-import type { Bench } from './parts.js'
-import { bareNode, clientEnv, etcdctl, measured, type Program, start, tsctl } from './processes.js'
+import { compareSamples, type Goal } from './comparison.js'
+import type { BenchContext } from './core-benchmarks.js'
+import {
+  bareNode,
+  clientEnv,
+  etcdctl,
+  measureRun,
+  type Program,
+  startProgram,
+  tsctl,
+} from './processes.js'
 import { bundledServer, secureServer, startServer, tlsFlags } from './servers.js'
 
 const rounds = 49
@@ -22,7 +30,7 @@ const commonCommands: Readonly<Record<string, readonly string[]>> = {
   del: ['del', 'bench/absent'],
 }
 
-const user = ['--user=root:password']
+const userFlags = ['--user=root:password']
 
 const otherCommands: typeof commonCommands = {
   'watch, to the first event': ['watch', 'bench/first', '--rev=1'],
@@ -35,66 +43,78 @@ const otherCommands: typeof commonCommands = {
   'get -w fields': ['get', 'bench/first', '-w', 'fields'],
   'lease grant': ['lease', 'grant', '60'],
   'user list': ['user', 'list'],
-  'get --user, authentication is off': ['get', 'bench/first', ...user],
+  'get --user, authentication is off': ['get', 'bench/first', ...userFlags],
 }
 
 const executableFile = path.join(checkout, 'dist/bin/tsctl')
-const executable: Program = { name: 'executable', words: [executableFile] }
+const executable: Program = { name: 'executable', argv: [executableFile] }
 
-export async function shortCommands({ dir, server, hasEtcd, print }: Bench): Promise<void> {
+export async function benchShortCommands({
+  dir,
+  server,
+  hasEtcd,
+  print,
+}: BenchContext): Promise<void> {
   // A script reads what a command prints.
   const file = path.join(dir, 'output')
   const env = clientEnv(server.port)
-  const { NEWER_ETCDCTL: newer } = process.env
-  const files = [...(hasEtcd ? etcdctl.words : []), ...(newer === undefined ? [] : [newer])]
-  const theirs = files.map((file) => ({ name: versionOf(file, env), words: [file] }))
+  const { NEWER_ETCDCTL: newerEtcdctl } = process.env
+  const files = [
+    ...(hasEtcd ? etcdctl.argv : []),
+    ...(newerEtcdctl === undefined ? [] : [newerEtcdctl]),
+  ]
+  const theirs = files.map((file) => ({ name: versionOf(file, env), argv: [file] }))
   const hasExecutable = existsSync(executableFile)
   if (!hasExecutable) print('executable: SKIPPED, `npm run build:binary` makes it')
   const ours = hasExecutable ? [executable, tsctl] : [tsctl]
-  const all = { ...commonCommands, ...otherCommands }
-  const cases = Object.entries(all).map(([what, args]) => ({ what, args, env }))
-  await using secure = await startServer(secureServer)
+  const allCommands = { ...commonCommands, ...otherCommands }
+  const cases = Object.entries(allCommands).map(([label, args]) => ({ label, args, env }))
+  await using tlsServer = await startServer(secureServer)
   const overTls = {
-    what: 'get, TLS',
+    label: 'get, TLS',
     args: ['get', 'bench/first', ...tlsFlags],
-    env: { ...env, ETCDCTL_ENDPOINTS: `https://127.0.0.1:${secure.peerPort}` },
+    env: { ...env, ETCDCTL_ENDPOINTS: `https://127.0.0.1:${tlsServer.peerPort}` },
   }
-  await using guarded = await startServer(bundledServer)
+  await using authServer = await startServer(bundledServer)
   const asUser = {
-    what: 'get --user',
-    args: ['get', 'bench/first', ...user],
-    env: clientEnv(guarded.port),
+    label: 'get --user',
+    args: ['get', 'bench/first', ...userFlags],
+    env: clientEnv(authServer.port),
   }
-  for (const words of ['user add root:password', 'user grant-role root root', 'auth enable']) {
-    await measured(tsctl, words.split(' '), asUser)
+  for (const commandLine of [
+    'user add root:password',
+    'user grant-role root root',
+    'auth enable',
+  ]) {
+    await measureRun(tsctl, commandLine.split(' '), asUser)
   }
-  for (const { what, args, env } of [...cases, asUser, overTls]) {
-    const walls = new Map(
+  for (const { label, args, env } of [...cases, asUser, overTls]) {
+    const samplesByProgram = new Map(
       [...ours, ...theirs, bareNode].map((program) => [program, [] as number[]]),
     )
     for (let i = 0; i < rounds; i++) {
-      for (const [program, samples] of walls) {
-        samples.push(await wallMs(program, program === bareNode ? [] : args, { env, file }))
+      for (const [program, samples] of samplesByProgram) {
+        samples.push(await timeCommandMs(program, program === bareNode ? [] : args, { env, file }))
       }
     }
-    const line = (one: Program, other: Program, goal?: Goal): void => {
+    const printComparison = (subject: Program, baseline: Program, goal?: Goal): void => {
       const side = (program: Program) => ({
         name: program.name,
-        samples: walls.get(program) ?? [],
+        samples: samplesByProgram.get(program) ?? [],
       })
-      print(compared(what, side(one), side(other), { digits: 1, unit: 'ms', goal }))
+      print(compareSamples(label, side(subject), side(baseline), { digits: 1, unit: 'ms', goal }))
     }
-    const goal = what in commonCommands ? budgets.commonCommand : budgets.otherCommand
-    if (hasExecutable) for (const other of theirs) line(executable, other, goal)
-    for (const other of theirs) line(tsctl, other)
-    line(tsctl, bareNode, goalOnNode(what))
+    const goal = label in commonCommands ? budgets.commonCommand : budgets.otherCommand
+    if (hasExecutable) for (const baseline of theirs) printComparison(executable, baseline, goal)
+    for (const baseline of theirs) printComparison(tsctl, baseline)
+    printComparison(tsctl, bareNode, goalOnNode(label))
   }
 }
 
 /** A login with bcrypt and Node's start of TLS take longer than `node -e 0` by themselves. */
-function goalOnNode(what: string): Goal | undefined {
-  if (what === 'get --user' || what === 'get, TLS') return undefined
-  return what === 'get' ? budgets.getOnNode : budgets.otherOnNode
+function goalOnNode(label: string): Goal | undefined {
+  if (label === 'get --user' || label === 'get, TLS') return undefined
+  return label === 'get' ? budgets.getOnNode : budgets.otherOnNode
 }
 
 /** etcdctl 3.4.23 */
@@ -103,26 +123,26 @@ function versionOf(file: string, env: NodeJS.ProcessEnv): string {
   return `etcdctl ${/version: (\S+)/.exec(text)?.[1]}`
 }
 
-async function wallMs(
+async function timeCommandMs(
   program: Program,
   args: readonly string[],
   { env, file }: { env: NodeJS.ProcessEnv; file: string },
 ): Promise<number> {
-  if (args[0] !== 'watch') return (await measured(program, args, { env, file })).wallMs
+  if (args[0] !== 'watch') return (await measureRun(program, args, { env, file })).wallMs
   // A pipe as a shell makes it: those of Node are sockets.
   const name = `${file}.pipe`
   if (!existsSync(name)) execFileSync('mkfifo', [name])
   const pipe = openSync(name, 'r+')
-  const started = performance.now()
-  const child = start(program, args, { env, stdout: pipe })
-  const ended = once(child, 'exit').finally(() => writeSync(pipe, '\n'))
-  await readSome(pipe, { buffer: Buffer.alloc(1024) })
-  const untilEventMs = performance.now() - started
+  const startMs = performance.now()
+  const child = startProgram(program, args, { env, stdout: pipe })
+  const exited = once(child, 'exit').finally(() => writeSync(pipe, '\n'))
+  await readAsync(pipe, { buffer: Buffer.alloc(1024) })
+  const untilEventMs = performance.now() - startMs
   if (child.exitCode !== null) throw new Error(`${program.name} watch ended by itself`)
   child.kill('SIGKILL')
-  await ended
+  await exited
   closeSync(pipe)
   return untilEventMs
 }
 
-const readSome = promisify(read)
+const readAsync = promisify(read)

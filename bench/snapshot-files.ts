@@ -5,14 +5,14 @@
 import { rmSync } from 'node:fs'
 import path from 'node:path'
 import { writeBigSnapshot } from '../scripts/big-snapshot.js'
-import { compared } from './figures.js'
-import { type Bench, sideBySide } from './parts.js'
+import { compareSamples } from './comparison.js'
+import { type BenchContext, compareTools } from './core-benchmarks.js'
 import {
   clientEnv,
   etcdctl,
   etcdutl,
   isInstalled,
-  measured,
+  measureRun,
   type Program,
   tsctl,
 } from './processes.js'
@@ -23,59 +23,62 @@ const snapshotBytes = Number(process.env.BENCH_FILE_BYTES ?? 1e9)
 const env = clientEnv(0)
 
 /** What etcd has for files. */
-const theirs = isInstalled('etcdutl') ? etcdutl : etcdctl
+const baselineTool = isInstalled('etcdutl') ? etcdutl : etcdctl
 
-export async function snapshotFiles(bench: Bench): Promise<void> {
+export async function benchSnapshotFiles(bench: BenchContext): Promise<void> {
   const { dir, print } = bench
   const file = path.join(dir, 'big.db')
   await writeBigSnapshot(file, snapshotBytes)
-  await sideBySide('snapshot status of 1 GB', print, {
+  await compareTools('snapshot status of 1 GB', print, {
     goals: { wall: { atMost: 1 } },
-    theirs,
-    measure: (program) => measured(program, ['snapshot', 'status', file], { env }),
+    theirs: baselineTool,
+    measure: (program) => measureRun(program, ['snapshot', 'status', file], { env }),
   })
-  await sideBySide('snapshot restore of 1 GB', print, {
+  await compareTools('snapshot restore of 1 GB', print, {
     goals: { wall: { atMost: 1 } },
-    theirs,
-    measure: (program) => restored(program, file, path.join(dir, 'restored')),
+    theirs: baselineTool,
+    measure: (program) => measureRestore(program, file, path.join(dir, 'restored')),
   })
-  await verifyAlone(bench, file)
-  await saveBig(bench, file)
+  await measureVerify(bench, file)
+  await measureSave(bench, file)
   rmSync(file)
 }
 
-async function restored(program: Program, file: string, dataDir: string) {
+async function measureRestore(program: Program, file: string, dataDir: string) {
   rmSync(dataDir, { recursive: true, force: true })
-  const words = ['snapshot', 'restore', file, `--data-dir=${dataDir}`]
-  return await measured(program, words, { env })
+  const args = ['snapshot', 'restore', file, `--data-dir=${dataDir}`]
+  return await measureRun(program, args, { env })
 }
 
 /** etcd's tools cannot verify; their check of the pages is what comes next to it. */
-async function verifyAlone({ print }: Bench, file: string): Promise<void> {
-  const idle = await measured(tsctl, ['version'], { env })
-  const ours = await measured(tsctl, ['snapshot', 'verify', file], { env })
-  const status = await measured(theirs, ['snapshot', 'status', file], { env })
+async function measureVerify({ print }: BenchContext, file: string): Promise<void> {
+  const idle = await measureRun(tsctl, ['version'], { env })
+  const ours = await measureRun(tsctl, ['snapshot', 'verify', file], { env })
+  const status = await measureRun(baselineTool, ['snapshot', 'status', file], { env })
   const sides = [
     { name: 'tsctl', samples: [ours.wallMs] },
-    { name: `${theirs.name} status`, samples: [status.wallMs] },
+    { name: `${baselineTool.name} status`, samples: [status.wallMs] },
   ] as const
-  print(compared('snapshot verify of 1 GB', ...sides, { digits: 0, unit: 'ms' }))
+  print(compareSamples('snapshot verify of 1 GB', ...sides, { digits: 0, unit: 'ms' }))
   const peaks = [ours, idle].map(({ peakBytes }) => (peakBytes / 2 ** 20).toFixed(0))
   print(`  (its peak memory is ${peaks[0]} MiB, where tsctl version has ${peaks[1]})`)
 }
 
 /** From a real etcd, on a directory that its own tool restored. */
-async function saveBig({ dir, print }: Bench, file: string): Promise<void> {
+async function measureSave({ dir, print }: BenchContext, file: string): Promise<void> {
   const dataDir = path.join(dir, 'served')
-  await restored(theirs, file, dataDir)
-  type At = Parameters<typeof etcd.args>[0]
-  const there = { ...etcd, args: (at: At) => etcd.args({ ...at, dataDir }) }
-  await using server = await startServer(there)
-  await sideBySide('snapshot save of 1 GB from etcd', print, {
+  await measureRestore(baselineTool, file, dataDir)
+  type ServerLocation = Parameters<typeof etcd.args>[0]
+  const restoredServer = {
+    ...etcd,
+    args: (location: ServerLocation) => etcd.args({ ...location, dataDir }),
+  }
+  await using server = await startServer(restoredServer)
+  await compareTools('snapshot save of 1 GB from etcd', print, {
     goals: { wall: { atMost: 1 } },
     measure: async (program) => {
       const target = path.join(dir, 'saved.db')
-      const run = await measured(program, ['snapshot', 'save', target], {
+      const run = await measureRun(program, ['snapshot', 'save', target], {
         env: clientEnv(server.port),
       })
       rmSync(target)

@@ -14,12 +14,12 @@ import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 import { startEmbedded } from '../test/support/embedded.js'
 import { type Figures, type Load, measureLoad } from '../test/support/load-phases.js'
-import { compared, lineText } from './figures.js'
+import { compareSamples, formatComparison } from './comparison.js'
 import { isInstalled, residentBytes } from './processes.js'
 import { bundledServer, etcd, startServer } from './servers.js'
 
 /** As long as a server gets to give memory back: V8 looks for garbage after 8 idle seconds. */
-const restMs = 15_000
+const idleMs = 15_000
 
 const { values } = parseArgs({
   options: {
@@ -36,48 +36,48 @@ const load: Load = {
   writes: Number(values.writes),
 }
 
-async function measured(kind: typeof etcd): Promise<Figures> {
+async function measureServer(kind: typeof etcd): Promise<Figures> {
   await using server = await startServer(kind)
   const { name, port, pid } = server
   const memoryBytes = async () => {
-    await setTimeout(restMs)
+    await setTimeout(idleMs)
     return residentBytes(pid)
   }
   return await measureLoad({ port, pid, memoryBytes }, load, (line) => print(`${name}: ${line}`))
 }
 
 /** Here the processor time is that of both ends, so that only the memory says anything. */
-async function measuredHeap(): Promise<void> {
+async function measureHeap(): Promise<void> {
   setFlagsFromString('--expose-gc')
-  const collect = runInNewContext('gc') as () => void
+  const collectGarbage = runInNewContext('gc') as () => void
   await using server = await startEmbedded()
   const memoryBytes = async () => {
-    collect()
+    collectGarbage()
     await setTimeout(100) // what was collected may have handles, which go a little later
-    collect()
+    collectGarbage()
     const { heapUsed, external } = process.memoryUsage()
     return heapUsed + external
   }
   const { port } = server
-  const figures = await measureLoad({ port, pid: process.pid, memoryBytes }, load, print)
-  for (const what of ['memory after the first compaction', 'memory after the last compaction']) {
-    print(`${what}: ${figures[what]?.value.toFixed(1)} MiB in use`)
+  const metrics = await measureLoad({ port, pid: process.pid, memoryBytes }, load, print)
+  for (const label of ['memory after the first compaction', 'memory after the last compaction']) {
+    print(`${label}: ${metrics[label]?.value.toFixed(1)} MiB in use`)
   }
 }
 
-async function measuredSideBySide(): Promise<void> {
-  const ours = await measured(bundledServer)
-  const theirs = isInstalled('etcd') ? await measured(etcd) : undefined
+async function compareServers(): Promise<void> {
+  const ours = await measureServer(bundledServer)
+  const theirs = isInstalled('etcd') ? await measureServer(etcd) : undefined
   if (theirs === undefined) print('etcd is not installed: nothing to compare with')
-  for (const [what, { value, digits, unit }] of Object.entries(ours)) {
-    const other = theirs?.[what]?.value
-    if (other === undefined) print(`${what.padEnd(44)} ${value.toFixed(digits)} ${unit}`)
+  for (const [label, { value, digits, unit }] of Object.entries(ours)) {
+    const etcdValue = theirs?.[label]?.value
+    if (etcdValue === undefined) print(`${label.padEnd(44)} ${value.toFixed(digits)} ${unit}`)
     else {
-      const us = { name: 'tsctl', samples: [value] }
-      const them = { name: 'etcd', samples: [other] }
-      print(lineText(compared(what, us, them, { digits, unit })))
+      const tsctlSeries = { name: 'tsctl', samples: [value] }
+      const etcdSeries = { name: 'etcd', samples: [etcdValue] }
+      print(formatComparison(compareSamples(label, tsctlSeries, etcdSeries, { digits, unit })))
     }
   }
 }
 
-await (values.heap ? measuredHeap() : measuredSideBySide())
+await (values.heap ? measureHeap() : compareServers())

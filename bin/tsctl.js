@@ -23,7 +23,7 @@ else runFullCli()
 
 function runFullCli(fastPathResult) {
   const cli = load('./main.cjs')
-  const args = cli.processWords()
+  const args = cli.processArgs()
   setProcessName()
   if (!startsServer) setTimeout(limitHeapGrowth, heapLimitDelayMs).unref()
   cli.main([...impliedArgs, ...args], cli.processIo(fastPathResult)).then(cli.endProcess)

@@ -12,16 +12,16 @@
 import { spawnSync } from 'node:child_process'
 import fs from 'node:fs'
 import path from 'node:path'
-import { doors } from './entry-points.mjs'
+import { entryPoints } from './entry-points.mjs'
 
 /** Writes the declarations into `outdir`. @throws Error when tsc fails */
 export function writeDeclarations({ root, outdir }) {
   const all = `${outdir}.all`
   declareAll(root, all)
   fs.rmSync(outdir, { recursive: true, force: true })
-  const waiting = Object.values(doors).map(({ source }) => declarationOf(source))
+  const entryFiles = Object.values(entryPoints).map(({ source }) => declarationOf(source))
   // The set grows while it is walked.
-  const needed = new Set(waiting)
+  const needed = new Set(entryFiles)
   for (const name of needed) {
     const text = selfContained(fs.readFileSync(path.join(all, name), 'utf8'))
     for (const [, id] of text.matchAll(/(?:from |import\()["'](\.[^"']+)\.js["']/g)) {
@@ -29,7 +29,7 @@ export function writeDeclarations({ root, outdir }) {
     }
     write(path.join(outdir, name), text)
   }
-  for (const [name, { source }] of Object.entries(doors)) {
+  for (const [name, { source }] of Object.entries(entryPoints)) {
     const inside = declarationOf(source).replace(/\.d\.ts$/, '.js')
     if (inside !== `${name}.js`) write(path.join(outdir, `${name}.d.ts`), reexport(inside))
     write(path.join(outdir, `${name}.d.mts`), reexport(`${name}.js`))
@@ -49,7 +49,7 @@ function write(file, text) {
 /** Types are not checked here: `npm run check` does that. */
 function declareAll(root, outDir) {
   const tsc = path.join(root, 'node_modules', 'typescript', 'bin', 'tsc')
-  const sources = Object.values(doors).map(({ source }) => path.join(root, source))
+  const sources = Object.values(entryPoints).map(({ source }) => path.join(root, source))
   const project = path.join(path.dirname(outDir), 'types.tsconfig.json')
   const options = { noCheck: true, declaration: true, emitDeclarationOnly: true, outDir }
   const rootDir = path.join(root, 'src')

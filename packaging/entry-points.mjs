@@ -13,7 +13,7 @@ import { build } from 'esbuild'
 import { root } from './options.mjs'
 
 /** Source by name. `importOnly`: require() of it could not work. */
-export const doors = {
+export const entryPoints = {
   index: { source: 'src/sdk/index.ts' },
   client: { source: 'src/sdk/client/client.ts' },
   library: { source: 'src/sdk/test-server/library.ts' },
@@ -35,12 +35,12 @@ export const peerDependenciesExternal = {
   },
 }
 
-const doorsApart = (extension) => ({
-  name: 'doors-apart',
+const otherEntryPointsExternal = (extension) => ({
+  name: 'other-entry-points-external',
   setup(context) {
     context.onResolve({ filter: /^\..*\.js$/ }, ({ path: id, resolveDir }) => {
       const source = path.relative(root, path.join(resolveDir, id)).replace(/\.js$/, '.ts')
-      const name = Object.keys(doors).find((each) => doors[each].source === source)
+      const name = Object.keys(entryPoints).find((key) => entryPoints[key].source === source)
       return name && { path: `./${name}.${extension}`, external: true }
     })
   },
@@ -48,17 +48,17 @@ const doorsApart = (extension) => ({
 
 /** Builds all doors into `outdir`. `esm` and `cjs` are the options of esbuild for either form. */
 export async function buildEntryPoints({ outdir, esm, cjs }) {
-  const one = (name, source, [extension, options]) =>
+  const buildOne = (name, source, [extension, options]) =>
     build({
       ...options,
       lineLimit: 120,
       entryPoints: [source],
       outfile: path.join(outdir, `${name}.${extension}`),
-      plugins: [peerDependenciesExternal, doorsApart(extension)],
+      plugins: [peerDependenciesExternal, otherEntryPointsExternal(extension)],
     })
-  const builds = Object.entries(doors).flatMap(([name, { source, importOnly }]) => [
-    one(name, source, ['js', esm]),
-    ...(importOnly ? [] : [one(name, source, ['cjs', cjs])]),
+  const builds = Object.entries(entryPoints).flatMap(([name, { source, importOnly }]) => [
+    buildOne(name, source, ['js', esm]),
+    ...(importOnly ? [] : [buildOne(name, source, ['cjs', cjs])]),
   ])
-  await Promise.all([...builds, one('worker', worker, ['js', esm])])
+  await Promise.all([...builds, buildOne('worker', worker, ['js', esm])])
 }

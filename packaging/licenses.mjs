@@ -32,10 +32,19 @@ export async function licenses() {
 
 async function bundledFiles() {
   const { metafile } = await build({
-    ...{ absWorkingDir: root, entryPoints, outdir: 'dist', plugins: [peerDependenciesExternal] },
-    ...{ bundle: true, platform: 'node', target: 'node20', format: 'esm' },
-    ...{ jsx: 'automatic', jsxImportSource: 'preact' },
-    ...{ write: false, metafile: true, logLevel: 'warning' },
+    absWorkingDir: root,
+    entryPoints,
+    outdir: 'dist',
+    plugins: [peerDependenciesExternal],
+    bundle: true,
+    platform: 'node',
+    target: 'node20',
+    format: 'esm',
+    jsx: 'automatic',
+    jsxImportSource: 'preact',
+    write: false,
+    metafile: true,
+    logLevel: 'warning',
   })
   const used = Object.values(metafile.outputs).flatMap(({ inputs }) => Object.entries(inputs))
   const names = used.filter(([, { bytesInOutput }]) => bytesInOutput > 0).map(([name]) => name)

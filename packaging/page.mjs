@@ -14,7 +14,8 @@ async function pageText() {
   const options = { absWorkingDir: root, bundle: true, minify: true, write: false, target }
   const built = async (name, more = {}) => {
     const { outputFiles } = await build({
-      ...{ ...options, ...more },
+      ...options,
+      ...more,
       entryPoints: [path.join(folder, name)],
       legalComments: 'none',
     })

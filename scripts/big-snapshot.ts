@@ -10,64 +10,70 @@ import { type BucketStream, type Item, writeDatabase } from '../src/storage/bbol
 import { bucketNames, encodeMember, encodeRevision, metaKey } from '../src/storage/schema.js'
 
 const valueBytes = 1024
-const batchRecords = 1024
+const recordsPerBatch = 1024
 /** Record, revision key and page share of a value of 1 KiB. */
-const bytesARecord = 1350
+const bytesPerRecord = 1350
 const firstRevision = 2
 
 /** Values are pieces of it: bytes that look like chance, and cost nothing to make. */
-const pool = noise(1 << 20)
+const pool = pseudorandomBytes(1 << 20)
 
-function noise(size: number): Buffer {
+function pseudorandomBytes(size: number): Buffer {
   const bytes = Buffer.alloc(size)
   let state = 0x9e3779b9
-  for (let at = 0; at < size; at++) {
+  for (let position = 0; position < size; position++) {
     state = (Math.imul(state, 1664525) + 1013904223) >>> 0
-    bytes[at] = state >>> 24
+    bytes[position] = state >>> 24
   }
   return bytes
 }
 
 function recordOf(index: number): Item {
-  const main = firstRevision + index
+  const revision = firstRevision + index
   const isDeletion = index % 50 === 49
   const isOverwrite = index % 10 === 9
   const key = Buffer.from(`big/${String(isOverwrite ? index >> 1 : index).padStart(12, '0')}`)
   if (isDeletion) {
-    return { key: encodeRevision(main, 0, true), value: encoded({ key }) }
+    return { key: encodeRevision(revision, 0, true), value: encodeKeyValue({ key }) }
   }
-  const from = (index * 8191) % (pool.length - valueBytes)
-  const value = pool.subarray(from, from + valueBytes)
+  const start = (index * 8191) % (pool.length - valueBytes)
+  const value = pool.subarray(start, start + valueBytes)
   const version = isOverwrite ? '2' : '1'
-  const created = isOverwrite ? firstRevision + (index >> 1) : main
-  const revisions = { create_revision: `${created}`, mod_revision: `${main}` }
-  return { key: encodeRevision(main, 0), value: encoded({ key, value, version, ...revisions }) }
+  const createRevision = isOverwrite ? firstRevision + (index >> 1) : revision
+  const revisions = { create_revision: `${createRevision}`, mod_revision: `${revision}` }
+  return {
+    key: encodeRevision(revision, 0),
+    value: encodeKeyValue({ key, value, version, ...revisions }),
+  }
 }
 
-export const encoded = (kv: Partial<KeyValue>): Uint8Array =>
+export const encodeKeyValue = (kv: Partial<KeyValue>): Uint8Array =>
   KeyValue.encode(KeyValue.fromPartial(kv)).finish()
 
-async function* records({ count, recordOf }: Records): AsyncGenerator<Iterable<Item>> {
-  for (let from = 0; from < count; from += batchRecords) {
-    const size = Math.min(batchRecords, count - from)
-    yield Array.from({ length: size }, (_, at) => recordOf(from + at))
+async function* recordBatches({ count, recordOf }: Records): AsyncGenerator<Iterable<Item>> {
+  for (let start = 0; start < count; start += recordsPerBatch) {
+    const size = Math.min(recordsPerBatch, count - start)
+    yield Array.from({ length: size }, (_, position) => recordOf(start + position))
     await setImmediate()
   }
 }
 
-async function* once(items: readonly Item[]): AsyncGenerator<Iterable<Item>> {
+async function* singleBatch(items: readonly Item[]): AsyncGenerator<Iterable<Item>> {
   yield items
 }
 
 const memberId = 0x8e9e05c52164694dn
-const settings: Readonly<Record<string, readonly Item[]>> = {
+const fixedBuckets: Readonly<Record<string, readonly Item[]>> = {
   members: [
     {
       key: Buffer.from(memberId.toString(16)),
       value: Buffer.from(
         encodeMember({
-          ...{ id: memberId, name: 'default', isLearner: false },
-          ...{ peerUrls: ['http://localhost:2380'], clientUrls: [] },
+          id: memberId,
+          name: 'default',
+          isLearner: false,
+          peerUrls: ['http://localhost:2380'],
+          clientUrls: [],
         }),
       ),
     },
@@ -76,7 +82,7 @@ const settings: Readonly<Record<string, readonly Item[]>> = {
 }
 
 export const writeBigSnapshot = (file: string, sizeBytes: number): Promise<void> =>
-  writeRecords(file, { count: Math.ceil(sizeBytes / bytesARecord), recordOf })
+  writeRecords(file, { count: Math.ceil(sizeBytes / bytesPerRecord), recordOf })
 
 export interface Records {
   count: number
@@ -85,17 +91,17 @@ export interface Records {
 }
 
 /** A snapshot file with these records of keys, a million in seconds. */
-export async function writeRecords(file: string, all: Records): Promise<void> {
+export async function writeRecords(file: string, keyRecords: Records): Promise<void> {
   const buckets: BucketStream[] = bucketNames.map((name) => ({
     name,
-    batches: name === 'key' ? records(all) : once(settings[name] ?? []),
+    batches: name === 'key' ? recordBatches(keyRecords) : singleBatch(fixedBuckets[name] ?? []),
   }))
   await files.remove(file)
   const handle = await files.open(file, 'create')
   try {
-    const written = await writeDatabase(handle, buckets)
+    const database = await writeDatabase(handle, buckets)
     const { computed } = await readDigest(handle)
-    await handle.write([computed], written.sizeBytes)
+    await handle.write([computed], database.sizeBytes)
     await handle.sync()
   } finally {
     await handle.close()

@@ -5,8 +5,8 @@
 import { parseArgs } from 'node:util'
 import { BucketStore } from '../src/data/backup/bucket-store.js'
 import { readChain } from '../src/data/backup/chain.js'
-import { fileSizeMax } from '../src/data/backup/journal.js'
-import { ChainWriter } from '../src/data/backup/writer.js'
+import { ChainWriter } from '../src/data/backup/chain-writer.js'
+import { maxSegmentBytes } from '../src/data/backup/journal.js'
 import type { Bucket } from '../src/data/s3/bucket.js'
 import { changesFrom } from '../test/data/backup/changes.js'
 import { FakeBucket } from '../test/support/fake-bucket.js'
@@ -23,58 +23,63 @@ const { values } = parseArgs({
 })
 const random = seededRandom(Number(values.seed))
 const value = 'x'.repeat(Number(values['value-bytes']))
-const partSize = 8 * 1024 * 1024
+const partSizeBytes = 8 * 1024 * 1024
 
 const counts = { PUT: 0, LIST: 0, DELETE: 0, sentBytes: 0 }
-let underWay = 0
+let inFlightCount = 0
 const fake = new FakeBucket({ random })
 const inMemory = fake.user()
-const counted = async <T>(work: Promise<T>): Promise<T> => {
-  underWay++
-  return work.finally(() => underWay--)
+const trackInFlight = async <T>(work: Promise<T>): Promise<T> => {
+  inFlightCount++
+  return work.finally(() => inFlightCount--)
 }
 const bucket: Bucket = {
   ...inMemory,
   list(prefix) {
     counts.LIST++
-    return counted(inMemory.list(prefix))
+    return trackInFlight(inMemory.list(prefix))
   },
   write(name, content, options) {
     // What is larger than a part is sent in parts, between two requests that begin and end it.
-    counts.PUT += content.length > partSize ? Math.ceil(content.length / partSize) + 2 : 1
+    counts.PUT += content.length > partSizeBytes ? Math.ceil(content.length / partSizeBytes) + 2 : 1
     counts.sentBytes += content.length
-    return counted(inMemory.write(name, content, options))
+    return trackInFlight(inMemory.write(name, content, options))
   },
   upload(name) {
     const parts: Uint8Array[] = []
-    const append = async (more: readonly Uint8Array[]) => void parts.push(...more)
+    const append = async (chunks: readonly Uint8Array[]) => void parts.push(...chunks)
     const finish = () => bucket.write(name, Buffer.concat(parts))
     return Object.assign(inMemory.upload(name), { append, finish })
   },
   remove(names) {
     counts.DELETE += names.length
-    return counted(inMemory.remove(names))
+    return trackInFlight(inMemory.remove(names))
   },
 }
 
 const clock = newManualClock()
 const { signal } = new AbortController()
 const everyMs = Number(values['upload-every']) * 1000
-const store = new BucketStore(bucket, 'day', { clock, everyMs, signal, tell: console.log })
+const store = new BucketStore(bucket, 'day', {
+  clock,
+  intervalMs: everyMs,
+  signal,
+  log: console.log,
+})
 const writer = new ChainWriter(store, await readChain(store), clock.wall)
-const begin = (after: number) => writer.begin({ history: 'h', cluster: 'c', after })
-await begin(1)
+const startSegment = (after: number) => writer.startSegment({ history: 'h', cluster: 'c', after })
+await startSegment(1)
 let revision = 1
 for (let second = 0; second < 86_400; second++) {
-  for (let left = random(2 * Number(values.changes) + 1); left > 0; left--) {
+  for (let remaining = random(2 * Number(values.changes) + 1); remaining > 0; remaining--) {
     revision++
-    await writer.append(changesFrom(revision, `k=${value}`), { isWhole: true })
+    await writer.append(changesFrom(revision, `k=${value}`), { isComplete: true })
   }
-  await writer.heard({ time: clock.wall(), revision, compacted: -1 })
-  if (writer.size > fileSizeMax) await begin(revision)
+  await writer.appendSample({ time: clock.wall(), revision, compacted: -1 })
+  if (writer.size > maxSegmentBytes) await startSegment(revision)
   clock.advance(1000)
   do await new Promise(setImmediate)
-  while (underWay > 0)
+  while (inFlightCount > 0)
 }
 await writer.close()
 await store.close()

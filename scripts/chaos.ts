@@ -18,10 +18,10 @@ const { values } = parseArgs({
 
 const print = (line: string): void => void process.stdout.write(`${line}\n`)
 
-const count = Number(values.members)
+const memberCount = Number(values.members)
 const flags = ['--snapshot-count=1000', '--snapshot-catchup-entries=1000', '--log-level=warn']
 await using cluster = await startProcessCluster({
-  programs: Array.from({ length: count }, () => 'tsctl' as const),
+  programs: Array.from({ length: memberCount }, () => 'tsctl' as const),
   flags,
 })
 const random = seededRandom(Number(values.seed))

@@ -44,7 +44,7 @@ interface Package {
 /** Where a module's files are. */
 function moduleDir(name: string, version: string): string {
   const options = { cwd: tmpdir(), encoding: 'utf8' } as const
-  const run = (...words: string[]) => spawnSync('go', words, options).stdout
+  const run = (...args: string[]) => spawnSync('go', args, options).stdout
   const {
     Dir,
     Version,
@@ -59,38 +59,38 @@ function moduleDir(name: string, version: string): string {
 const apimachinery = 'k8s.io/apimachinery'
 const modules = new Map([[apimachinery, moduleDir(apimachinery, releases[0] ?? 'latest')]])
 /** Whose files are being read. */
-let release = ''
+let currentRelease = ''
 
 const packages = new Map<string, Package>()
 
-function packageOf(name: string): Package {
-  const known = packages.get(name)
-  if (known !== undefined) return known
-  const [module, dir] = [...modules].find(([one]) => name.startsWith(`${one}/`)) ?? []
+function loadPackage(name: string): Package {
+  const cachedPackage = packages.get(name)
+  if (cachedPackage !== undefined) return cachedPackage
+  const [module, dir] = [...modules].find(([item]) => name.startsWith(`${item}/`)) ?? []
   if (module === undefined || dir === undefined) throw new Error(`no module has ${name}`)
   const folder = path.join(dir, name.slice(module.length))
-  const found: Package = { name, group: '', types: new Map(), imports: new Map() }
-  packages.set(name, found)
+  const goPackage: Package = { name, group: '', types: new Map(), imports: new Map() }
+  packages.set(name, goPackage)
   for (const file of readdirSync(folder)) {
     if (!file.endsWith('.go') || /_test\.go$|^generated|^zz_/.test(file)) continue
-    readSource(readFileSync(path.join(folder, file), 'utf8'), found)
+    readSource(readFileSync(path.join(folder, file), 'utf8'), goPackage)
   }
-  return found
+  return goPackage
 }
 
-function readSource(text: string, into: Package): void {
-  into.group = /const GroupName *= *"([^"]*)"/.exec(text)?.[1] ?? into.group
+function readSource(text: string, goPackage: Package): void {
+  goPackage.group = /const GroupName *= *"([^"]*)"/.exec(text)?.[1] ?? goPackage.group
   for (const [, alias, name = ''] of text.matchAll(/^(?:import)?\s+(\w+ )?"(k8s\.io\/[^"]+)"$/gm)) {
-    into.imports.set(alias?.trim() ?? path.basename(name), name)
+    goPackage.imports.set(alias?.trim() ?? path.basename(name), name)
   }
   const declaration = /((?:^\/\/.*\n)*)^type (\w+) (struct \{\n[\s\S]*?^\}|.*)$/gm
   for (const [, comment = '', name = '', body = ''] of text.matchAll(declaration)) {
-    into.types.set(name, { text: body, isMessage: comment.includes('protobuf.nullable=true') })
+    goPackage.types.set(name, { text: body, isMessage: comment.includes('protobuf.nullable=true') })
   }
 }
 
 /** Types with a JSON form of their own, and the letters that stand for them. */
-const special: Readonly<Record<string, string>> = {
+const customTypeCodes: Readonly<Record<string, string>> = {
   'k8s.io/apimachinery/pkg/apis/meta/v1.Time': 'T',
   'k8s.io/apimachinery/pkg/apis/meta/v1.MicroTime': 'M',
   'k8s.io/apimachinery/pkg/apis/meta/v1.Duration': 'D',
@@ -100,7 +100,7 @@ const special: Readonly<Record<string, string>> = {
   'k8s.io/apimachinery/pkg/runtime.RawExtension': 'R',
 }
 
-const basic: Readonly<Record<string, string>> = {
+const basicTypeCodes: Readonly<Record<string, string>> = {
   string: 's',
   bool: 'b',
   int32: 'i',
@@ -112,48 +112,48 @@ const basic: Readonly<Record<string, string>> = {
 }
 
 /** The code of a Go type, and the struct that it ends in, if it does. */
-function typeCode(type: string, at: Package): { code: string; struct?: string } {
-  if (basic[type] !== undefined) return { code: basic[type] }
+function typeCode(type: string, goPackage: Package): { code: string; struct?: string } {
+  if (basicTypeCodes[type] !== undefined) return { code: basicTypeCodes[type] }
   const prefix = /^(\*|\[\]|map\[[\w.]+\])(.*)$/.exec(type)
   if (prefix !== null) {
     const [, sign = '', rest = ''] = prefix
-    const inner = typeCode(rest, at)
+    const inner = typeCode(rest, goPackage)
     return { ...inner, code: `${sign === '*' ? '*' : sign === '[]' ? '[' : '{'}${inner.code}` }
   }
   const [, alias, name = ''] = /^(?:(\w+)\.)?(\w+)$/.exec(type) ?? []
-  const home = alias === undefined ? at.name : (at.imports.get(alias) ?? '')
-  const full = `${home}.${name}`
-  if (special[full] !== undefined) return { code: special[full] }
-  const declared = packageOf(home).types.get(name)
-  if (declared === undefined) throw new Error(`${at.name}: ${type} is not declared`)
-  if (declared.text.startsWith('struct')) return { code: '', struct: full }
+  const packagePath = alias === undefined ? goPackage.name : (goPackage.imports.get(alias) ?? '')
+  const fullName = `${packagePath}.${name}`
+  if (customTypeCodes[fullName] !== undefined) return { code: customTypeCodes[fullName] }
+  const declaration = loadPackage(packagePath).types.get(name)
+  if (declaration === undefined) throw new Error(`${goPackage.name}: ${type} is not declared`)
+  if (declaration.text.startsWith('struct')) return { code: '', struct: fullName }
   // A list with a message around it, so that it can stand in a map.
-  if (declared.isMessage) return { code: 'x' }
-  return typeCode(declared.text.replace(/^= *| *\/\/.*/g, '').trim(), packageOf(home))
+  if (declaration.isMessage) return { code: 'x' }
+  return typeCode(declaration.text.replace(/^= *| *\/\/.*/g, '').trim(), loadPackage(packagePath))
 }
 
 const messages = new Map<string, readonly Field[]>()
 
 /** Releases may differ in a struct. */
-const idOf = (struct: string): string => `${release} ${struct}`
+const messageIdOf = (struct: string): string => `${currentRelease} ${struct}`
 
-function addMessage(full: string): void {
-  if (messages.has(idOf(full))) return
-  const dot = full.lastIndexOf('.')
-  const home = packageOf(full.slice(0, dot))
-  const text = home.types.get(full.slice(dot + 1))?.text ?? ''
+function addMessage(fullName: string): void {
+  if (messages.has(messageIdOf(fullName))) return
+  const dot = fullName.lastIndexOf('.')
+  const goPackage = loadPackage(fullName.slice(0, dot))
+  const text = goPackage.types.get(fullName.slice(dot + 1))?.text ?? ''
   const fields: Field[] = []
-  messages.set(idOf(full), fields)
+  messages.set(messageIdOf(fullName), fields)
   for (const line of text.split('\n')) {
-    const found = /^\s+(?:\w+\s+)?([\w.*[\]]+)\s+`(.*)`/.exec(line)
-    const [, type = '', tags = ''] = found ?? []
+    const fieldMatch = /^\s+(?:\w+\s+)?([\w.*[\]]+)\s+`(.*)`/.exec(line)
+    const [, type = '', tags = ''] = fieldMatch ?? []
     const [, number] = /protobuf:"\w+,(\d+),/.exec(tags) ?? []
     const [json = '', ...options] = (/json:"([^"]*)"/.exec(tags)?.[1] ?? '-').split(',')
     if (number === undefined || json === '-') continue
-    const { code, struct } = typeCode(type, home)
+    const { code, struct } = typeCode(type, goPackage)
     const signs = { omitempty: '?', omitzero: '0' }
     const empty = Object.entries(signs).map(([name, sign]) => (options.includes(name) ? sign : ''))
-    const id = struct && idOf(struct)
+    const id = struct && messageIdOf(struct)
     fields.push({ json, number: Number(number), code: `${empty.join('')}${code}`, struct: id })
     if (struct !== undefined) addMessage(struct)
   }
@@ -167,28 +167,31 @@ function kindsOf({ types }: Package): string[] {
     .filter((name) => !/(List|Options|Review)$/.test(name) || /Review$/.test(name))
 }
 
-const meta = 'k8s.io/apimachinery/pkg/apis/meta/v1'
+const metaPackage = 'k8s.io/apimachinery/pkg/apis/meta/v1'
 const kinds = new Map<string, Map<string, string>>()
 
 function readRelease(version: string): void {
   const api = moduleDir('k8s.io/api', version)
-  release = version
+  currentRelease = version
   modules.set('k8s.io/api', api)
   packages.clear()
   const versions = readdirSync(api, { withFileTypes: true })
     .filter((entry) => entry.isDirectory())
-    .flatMap(({ name }) => readdirSync(path.join(api, name)).map((one) => `${name}/${one}`))
+    .flatMap(({ name }) => readdirSync(path.join(api, name)).map((item) => `${name}/${item}`))
     .filter((name) => existsSync(path.join(api, name, 'generated.proto')))
-  for (const name of [...versions.map((one) => `k8s.io/api/${one}`), meta]) {
-    const found = packageOf(name)
-    const own = path.basename(name)
-    const apiVersion = found.group === '' || name === meta ? own : `${found.group}/${own}`
-    const here = kinds.get(apiVersion) ?? new Map<string, string>()
-    kinds.set(apiVersion, here)
-    for (const kind of kindsOf(found)) {
-      if (here.has(kind)) continue
+  for (const name of [...versions.map((item) => `k8s.io/api/${item}`), metaPackage]) {
+    const goPackage = loadPackage(name)
+    const versionName = path.basename(name)
+    const apiVersion =
+      goPackage.group === '' || name === metaPackage
+        ? versionName
+        : `${goPackage.group}/${versionName}`
+    const versionKinds = kinds.get(apiVersion) ?? new Map<string, string>()
+    kinds.set(apiVersion, versionKinds)
+    for (const kind of kindsOf(goPackage)) {
+      if (versionKinds.has(kind)) continue
       addMessage(`${name}.${kind}`)
-      here.set(kind, idOf(`${name}.${kind}`))
+      versionKinds.set(kind, messageIdOf(`${name}.${kind}`))
     }
   }
 }
@@ -198,13 +201,13 @@ for (const version of releases) readRelease(version)
 /**
  * Versions of an API repeat each other: messages with the same fields, all the way down, are one.
  */
-function numbered(): Map<string, number> {
+function numberMessages(): Map<string, number> {
   let classes = new Map([...messages.keys()].map((name) => [name, 0]))
   for (let count = 1; ; ) {
     const texts = new Map<string, number>()
     const next = new Map<string, number>()
     for (const name of messages.keys()) {
-      const text = lineOf(name, classes)
+      const text = formatMessage(name, classes)
       if (!texts.has(text)) texts.set(text, texts.size)
       next.set(name, texts.get(text) ?? 0)
     }
@@ -214,20 +217,20 @@ function numbered(): Map<string, number> {
   }
 }
 
-const lineOf = (name: string, classes: ReadonlyMap<string, number>): string =>
+const formatMessage = (name: string, classes: ReadonlyMap<string, number>): string =>
   (messages.get(name) ?? [])
     .map(({ json, number, code, struct }) => {
       return `${json} ${number} ${code}${struct === undefined ? '' : classes.get(struct)}`
     })
     .join(';')
 
-const classes = numbered()
+const classes = numberMessages()
 const lines: string[] = []
-for (const [name, at] of classes) lines[at] ??= lineOf(name, classes)
+for (const [name, messageNumber] of classes) lines[messageNumber] ??= formatMessage(name, classes)
 const kindLines = [...kinds]
-  .filter(([, found]) => found.size > 0)
-  .map(([apiVersion, found]) => {
-    const numbers = [...found].map(([kind, name]) => `${kind}=${classes.get(name)}`)
+  .filter(([, messageIdByKind]) => messageIdByKind.size > 0)
+  .map(([apiVersion, messageIdByKind]) => {
+    const numbers = [...messageIdByKind].map(([kind, name]) => `${kind}=${classes.get(name)}`)
     return [apiVersion, ...numbers].join(' ')
   })
 const source = `// schema.ts: made by scripts/gen-kubernetes.ts from the tags of k8s.io/api and
@@ -239,6 +242,6 @@ export const kinds = \`${kindLines.join('\n')}\`
 /** A line for each message. */
 export const messages = \`${lines.join('\n')}\`
 `
-const out = path.join(import.meta.dirname, '../src/data/kubernetes/gen/schema.ts')
-mkdirSync(path.dirname(out), { recursive: true })
-writeFileSync(out, source)
+const outputFile = path.join(import.meta.dirname, '../src/data/kubernetes/gen/schema.ts')
+mkdirSync(path.dirname(outputFile), { recursive: true })
+writeFileSync(outputFile, source)

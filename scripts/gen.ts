@@ -9,9 +9,9 @@ import path from 'node:path'
 
 const root = path.join(import.meta.dirname, '..')
 const outDir = path.join(root, 'src/protocol/etcd/gen')
-const internal = new Set(['raft.proto', 'wal.proto'])
+const internalProtos = new Set(['raft.proto', 'wal.proto'])
 
-const common = [
+const sharedOptions = [
   'snakeToCamel=false',
   'env=node',
   'esModuleInterop=true',
@@ -30,32 +30,35 @@ function generate(files: readonly string[], options: readonly string[]): void {
     `--plugin=protoc-gen-ts_proto=${path.join(root, 'node_modules/.bin/protoc-gen-ts_proto')}`,
     `--proto_path=${path.join(root, 'proto')}`,
     `--ts_proto_out=${outDir}`,
-    `--ts_proto_opt=${[...common, ...options].join(',')}`,
+    `--ts_proto_opt=${[...sharedOptions, ...options].join(',')}`,
     ...files,
   ])
 }
 
 /** Names of the messages in each `oneof`. */
-const unions = [
+const oneofFields = [
   ...readFileSync(path.join(root, 'proto/rpc.proto'), 'utf8').matchAll(/oneof \w+ \{([^}]*)\}/g),
 ].map(([, fields = '']) => [...fields.matchAll(/[A-Z]\w+ (\w+) = /g)].map(([, name]) => name))
 
 rmSync(outDir, { recursive: true, force: true })
 mkdirSync(outDir, { recursive: true })
-const all = readdirSync(path.join(root, 'proto')).filter((name) => name.endsWith('.proto'))
+const protoFiles = readdirSync(path.join(root, 'proto')).filter((name) => name.endsWith('.proto'))
 generate(
-  all.filter((name) => !internal.has(name)),
+  protoFiles.filter((name) => !internalProtos.has(name)),
   ['forceLong=string'],
 )
 generate(
-  all.filter((name) => internal.has(name)),
+  protoFiles.filter((name) => internalProtos.has(name)),
   ['forceLong=bigint', 'useJsTypeOverride=true'],
 )
 for (const name of readdirSync(outDir)) {
   const file = path.join(outDir, name)
   writeFileSync(
     file,
-    adapted(readFileSync(file, 'utf8'), internal.has(name.replace('.ts', '.proto'))),
+    patchGeneratedCode(
+      readFileSync(file, 'utf8'),
+      internalProtos.has(name.replace('.ts', '.proto')),
+    ),
   )
 }
 await import('./gen-schema.js')
@@ -68,21 +71,23 @@ await import('./gen-schema.js')
  * exclude each other the last one counts, as for every other reader of protobuf. And in raft and
  * wal messages the guards that leave out zero scalars go, because etcd writes those always.
  */
-function adapted(source: string, isInternal: boolean): string {
-  const depthCount =
+function patchGeneratedCode(source: string, isInternal: boolean): string {
+  const depthCheckPattern =
     / {4}const previousRec[\s\S]*?try \{\n([\s\S]*?) {4}\} finally \{\n.*\n {4}\}\n/g
-  const views = source
+  const patchedSource = source
     .replace(
       'import { BinaryReader, BinaryWriter } from "@bufbuild/protobuf/wire";',
       'import { BinaryWriter } from "@bufbuild/protobuf/wire";\n' +
         'import { BinaryReader } from "../binary-reader.js";',
     )
-    .replace(depthCount, (_, body: string) => body.replace(/^ {2}/gm, ''))
+    .replace(depthCheckPattern, (_, body: string) => body.replace(/^ {2}/gm, ''))
     .replace(/ {10}message\.(\w+) = \w+\.decode\(reader, .*\n/g, (line, field: string) => {
-      const others = unions.find((names) => names.includes(field))?.filter((name) => name !== field)
-      return others === undefined
+      const siblingFields = oneofFields
+        .find((names) => names.includes(field))
+        ?.filter((name) => name !== field)
+      return siblingFields === undefined
         ? line
-        : `          ${others.map((name) => `message.${name} = `).join('')}undefined;\n${line}`
+        : `          ${siblingFields.map((name) => `message.${name} = `).join('')}undefined;\n${line}`
     })
     .replace(/longToNumber\(reader\.u?int64\(\)\)/g, 'reader.safeInteger()')
     .replace(/function longToNumber[\s\S]*?\n}\n\n/, '')
@@ -91,7 +96,8 @@ function adapted(source: string, isInternal: boolean): string {
     .replaceAll('Buffer.from(reader.bytes())', 'reader.bytes()')
     .replaceAll('Buffer.alloc(0)', 'noBytes')
     .replace(/\nexport const protobufPackage[\s\S]*noBytes/, '\nconst noBytes = Buffer.alloc(0);$&')
-  if (!isInternal) return views
-  const guard = / {4}if \(message\.\w+ !== (?:0|0n|false|"")\) \{\n((?: {6}.*\n)+?) {4}\}\n/g
-  return views.replace(guard, (_, body: string) => body.replace(/^ {2}/gm, ''))
+  if (!isInternal) return patchedSource
+  const zeroCheckPattern =
+    / {4}if \(message\.\w+ !== (?:0|0n|false|"")\) \{\n((?: {6}.*\n)+?) {4}\}\n/g
+  return patchedSource.replace(zeroCheckPattern, (_, body: string) => body.replace(/^ {2}/gm, ''))
 }

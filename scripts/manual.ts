@@ -5,6 +5,9 @@ import path from 'node:path'
 import { commandsPage } from '../test/docs/commands.js'
 
 const file = path.join(import.meta.dirname, '../docs/commands.md')
-const known = existsSync(file) ? readFileSync(file, 'utf8') : ''
-const only = process.argv.slice(2)
-writeFileSync(file, await commandsPage(known, only.length > 0 ? only : undefined))
+const existingText = existsSync(file) ? readFileSync(file, 'utf8') : ''
+const commandNames = process.argv.slice(2)
+writeFileSync(
+  file,
+  await commandsPage(existingText, commandNames.length > 0 ? commandNames : undefined),
+)

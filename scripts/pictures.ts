@@ -32,16 +32,16 @@ const settings = (service: string): Readonly<Record<string, string>> => ({
 const limits = (requests: object, memory: string): string =>
   JSON.stringify({ requests, cpu: 2, memory })
 
-const levels = ['debug', 'info', 'warn']
+const logLevels = ['debug', 'info', 'warn']
 
 /** Settings that somebody changes in the course of a day, and when: minutes after midnight. */
 const changes: readonly (readonly [minute: number, key: string, value: string | undefined])[] = [
-  ...Array.from({ length: 90 }, (_, at): [number, string, string] => {
-    const service = services[(at * 5) % services.length]
-    const isPool = at % 3 === 0
-    const value = isPool ? String(16 + 8 * (at % 7)) : (levels[at % 3] ?? '')
+  ...Array.from({ length: 90 }, (_, index): [number, string, string] => {
+    const service = services[(index * 5) % services.length]
+    const isPool = index % 3 === 0
+    const value = isPool ? String(16 + 8 * (index % 7)) : (logLevels[index % 3] ?? '')
     const name = isPool ? 'db/pool/max' : 'log/level'
-    return [-600 + at * 16, `/app/${service}/${name}`, value]
+    return [-600 + index * 16, `/app/${service}/${name}`, value]
   }),
   [-245, '/app/checkout/limits', limits({ perSecond: 200, burst: 400 }, '1Gi')],
   [-16, '/app/checkout/limits', limits({ perSecond: 400, burst: 400 }, '1Gi')],
@@ -51,7 +51,7 @@ const changes: readonly (readonly [minute: number, key: string, value: string | 
   [782, '/app/checkout/mode', 'canary'],
 ]
 
-async function fill(etcd: Etcd): Promise<void> {
+async function writeSampleKeys(etcd: Etcd): Promise<void> {
   for (const service of services) {
     for (const [name, value] of Object.entries(settings(service))) {
       await etcd.put(`/app/${service}/${name}`, value)
@@ -69,49 +69,53 @@ const now = midnight + 865 * 60_000
 const home = await mkdtemp(path.join(tmpdir(), 'pictures-'))
 await using server = await startEmbedded({ storage: 'memory' })
 const etcd = new Etcd(`http://${server.endpoint}`)
-await fill(etcd)
-const first = (await etcd.entry('/cache/pages/40'))?.modRevision ?? 0
+await writeSampleKeys(etcd)
+const baseRevision = (await etcd.entry('/cache/pages/40'))?.modRevision ?? 0
 const env = { XDG_CONFIG_HOME: home, ETCDCTL_ENDPOINTS: server.endpoint }
-const run = async (...words: string[]): Promise<void> => {
-  const { code, lastError } = await tsctl.run(words, env)
+const run = async (...args: string[]): Promise<void> => {
+  const { code, lastError } = await tsctl.run(args, env)
   if (code !== 0) throw new Error(lastError)
 }
 // The ruler of a cluster that is years old does not begin with its first key.
-await run('compact', String(first))
+await run('compact', String(baseRevision))
 const backup = await madeBackup(home, server.endpoint)
-const minutes = changes.toSorted(([one], [other]) => one - other)
-for (const [, key, value] of minutes) {
+const sortedChanges = changes.toSorted(([a], [b]) => a - b)
+for (const [, key, value] of sortedChanges) {
   if (value === undefined) await etcd.delete(key)
   else await etcd.put(key, value)
 }
 await etcd.close()
-await backup.follow((revision) => midnight + (minutes[revision - first - 1]?.[0] ?? -620) * 60_000)
+await backup.follow(
+  (revision) => midnight + (sortedChanges[revision - baseRevision - 1]?.[0] ?? -620) * 60_000,
+)
 await run('context', 'set', 'prod', '--backup', home)
-const atMidnight = String(first + minutes.filter(([minute]) => minute <= 0).length)
+const midnightRevision = String(
+  baseRevision + sortedChanges.filter(([minute]) => minute <= 0).length,
+)
 
-await using served = await startPageServer(['--context', 'prod', 'ui', '--write'], env)
+await using webUi = await startPageServer(['--context', 'prod', 'ui', '--write'], env)
 await mkdir(folder, { recursive: true })
 const browser = await startBrowser()
-const level = 'in=/app/checkout/'
+const directoryParam = 'in=/app/checkout/'
 const pictures = [
-  ['ui-value', 'light', `#keys?${level}&key=/app/checkout/limits`, '.change'],
+  ['ui-value', 'light', `#keys?${directoryParam}&key=/app/checkout/limits`, '.change'],
   [
     'ui-past',
     'dark',
-    `#keys?${level}&key=/app/checkout/limits&at=${atMidnight}`,
+    `#keys?${directoryParam}&key=/app/checkout/limits&at=${midnightRevision}`,
     '.marks .changed >> nth=3',
   ],
   ['ui-space', 'light', '#space', '.area'],
 ] as const
-for (const [name, colorScheme, address, shown] of pictures) {
+for (const [name, colorScheme, fragment, readySelector] of pictures) {
   const viewport = { width: 1200, height: 640 }
   const page = await browser.newPage({ viewport, colorScheme, timezoneId: 'UTC' })
   await page.clock.setFixedTime(now)
-  await page.goto(served.address)
+  await page.goto(webUi.address)
   // The tab keeps the token that the first address had.
-  await page.goto(`${served.origin}/${address}`)
+  await page.goto(`${webUi.origin}/${fragment}`)
   await page.reload()
-  await page.locator(shown).first().waitFor()
+  await page.locator(readySelector).first().waitFor()
   await page.locator('.scale text').first().waitFor()
   await page.getByText('…', { exact: true }).first().waitFor({ state: 'detached' })
   await page.screenshot({ path: path.join(folder, `${name}.png`) })

@@ -26,11 +26,13 @@ const seed = Number(values.seed)
 const random = seededRandom(seed)
 // How many requests there are depends on the time, and the writes must not depend on that.
 const bucket = values.bucket ? await startProvingBucket(seededRandom(-seed)) : undefined
-const place = bucket?.place ?? inFolder(folder)
-const { problems, ...proof } = await proveBackup(cluster, {
-  ...{ ...place, writes: Number(values.writes), random },
+const location = bucket?.place ?? inFolder(folder)
+const { problems, ...report } = await proveBackup(cluster, {
+  ...location,
+  writes: Number(values.writes),
+  random,
 })
-console.log(JSON.stringify({ ...proof, ...bucket?.counts }))
+console.log(JSON.stringify({ ...report, ...bucket?.counts }))
 await bucket?.[Symbol.asyncDispose]()
 for (const problem of problems) console.log(problem)
 console.log(`${problems.length} problems`)

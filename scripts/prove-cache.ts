@@ -14,10 +14,10 @@ const { values } = parseArgs({
     seed: { type: 'string', default: '1' },
   },
 })
-const proof = await proveCache({
+const report = await proveCache({
   start: values.program === 'etcd' ? startReal : startOwn,
   changeCount: Number(values.changes),
   random: seededRandom(Number(values.seed)),
 })
-console.log(JSON.stringify(proof))
-process.exitCode = proof.wrongKeys + proof.gaps > 0 ? 1 : 0
+console.log(JSON.stringify(report))
+process.exitCode = report.wrongKeys + report.gaps > 0 ? 1 : 0

@@ -191,10 +191,10 @@ async function waitForBackups(recorder: Recorder): Promise<void> {
   }
 }
 
-async function waitUntil(what: string, condition: () => Promise<boolean>): Promise<void> {
+async function waitUntil(description: string, condition: () => Promise<boolean>): Promise<void> {
   const deadline = Date.now() + waitTimeoutMs
   while (!(await condition())) {
-    if (Date.now() > deadline) throw new Error(`timed out waiting for ${what}`)
+    if (Date.now() > deadline) throw new Error(`timed out waiting for ${description}`)
     await setTimeout(300)
   }
 }

@@ -28,27 +28,30 @@ type Env = Record<string, string>
 
 /** What it printed; the words of a line are split at blanks. */
 async function tsctl(line: string, env: Env = {}): Promise<string> {
-  const words = line.split(' ').map((word) => {
-    return word === 'FILE' ? path.join(target, 'snapshot.db') : word.replace('DIR', target)
+  const args = line.split(' ').map((arg) => {
+    return arg === 'FILE' ? path.join(target, 'snapshot.db') : arg.replace('DIR', target)
   })
-  const { code, stdout, stderr } = await runTsctl(words, { env, cwd: target })
-  if (code !== 0) throw new Error(`tsctl ${line} ended with ${code}: ${stderr}`)
+  const { code, stdout, stderr } = await runTsctl(args, { env, cwd: target })
+  if (code !== 0) throw new Error(`tsctl ${line} exited with ${code}: ${stderr}`)
   return stdout
 }
 
-async function answers(lines: readonly string[], env: Env = {}): Promise<Record<string, string>> {
-  const printed: Record<string, string> = {}
-  for (const line of lines) printed[line] = await tsctl(line, env)
-  return printed
+async function collectOutputs(
+  lines: readonly string[],
+  env: Env = {},
+): Promise<Record<string, string>> {
+  const outputs: Record<string, string> = {}
+  for (const line of lines) outputs[line] = await tsctl(line, env)
+  return outputs
 }
 
 /** The directory as it is now. */
-const pack = (to: string): Promise<unknown> =>
+const archiveDataDir = (to: string): Promise<unknown> =>
   promisify(execFile)('tar', ['-czf', path.join(target, to), '-C', dataDir, '.'])
 
 /** Keys that were changed, deleted, compacted and leased, a large value, a role and two users. */
-async function fill(env: Env): Promise<void> {
-  for (let at = 0; at < 12; at++) await tsctl(`put app/${at} value-${at}`, env)
+async function populateCluster(env: Env): Promise<void> {
+  for (let index = 0; index < 12; index++) await tsctl(`put app/${index} value-${index}`, env)
   for (const value of ['second', 'third', 'fourth']) await tsctl(`put app/10 ${value}`, env)
   await tsctl('del app/0 --prefix', env)
   const [, lease = ''] = /lease (\w+)/.exec(await tsctl('lease grant 1000000', env)) ?? []
@@ -67,7 +70,7 @@ async function fill(env: Env): Promise<void> {
 }
 
 /** Files that commands keep for later ones. */
-async function keepFiles(env: Env): Promise<void> {
+async function recordFiles(env: Env): Promise<void> {
   await tsctl('snapshot save FILE', env)
   await writeFile(path.join(target, 'conf.jsonl'), await tsctl('export conf', env))
   await writeFile(path.join(target, 'conf.yaml'), await tsctl('export conf --format yaml', env))
@@ -87,20 +90,20 @@ async function keepFiles(env: Env): Promise<void> {
 }
 
 /** What the watches print when they go on, each from a copy of its state. */
-async function continued(env: Env): Promise<Record<string, string>> {
-  const printed: Record<string, string> = {}
+async function resumeWatches(env: Env): Promise<Record<string, string>> {
+  const outputs: Record<string, string> = {}
   for (const [state, line] of [
     ['changes.state', 'watch jobs/ --prefix --count 2 --state STATE'],
     ['initial.state', 'watch jobs/ --prefix --initial --count 3 --state STATE'],
   ] as const) {
     const copy = path.join(work, state)
     await copyFile(path.join(target, state), copy)
-    printed[line.replace('STATE', `DIR/${state}`)] = await tsctl(line.replace('STATE', copy), env)
+    outputs[line.replace('STATE', `DIR/${state}`)] = await tsctl(line.replace('STATE', copy), env)
   }
-  return printed
+  return outputs
 }
 
-const everything = ['get  --from-key -w json', 'get  --from-key --rev 12 -w json']
+const readAllCommands = ['get  --from-key -w json', 'get  --from-key --rev 12 -w json']
 
 async function record(): Promise<void> {
   await mkdir(target, { recursive: true })
@@ -108,39 +111,40 @@ async function record(): Promise<void> {
   {
     await using server = await startServerProcess([`--data-dir=${dataDir}`])
     const env = { ETCDCTL_ENDPOINTS: server.endpoint }
-    await fill(env)
-    await keepFiles(env)
-    watches = await continued(env)
+    await populateCluster(env)
+    await recordFiles(env)
+    watches = await resumeWatches(env)
     await server.stop('SIGTERM')
-    await pack('stopped.tar.gz')
+    await archiveDataDir('stopped.tar.gz')
   }
   let killed: Record<string, string>
   {
     await using server = await startServerProcess([`--data-dir=${dataDir}`])
     const env = { ETCDCTL_ENDPOINTS: server.endpoint, ETCDCTL_USER: 'root:secret' }
-    for (const at of [1, 2, 3]) await tsctl(`put after/${at} written-after-the-checkpoint`, env)
+    for (const index of [1, 2, 3])
+      await tsctl(`put after/${index} written-after-the-checkpoint`, env)
     await tsctl('auth enable', env)
     const users = ['user get guest --detail', 'role list', 'lease list']
-    killed = await answers([...everything, 'endpoint hashkv -w json', ...users], env)
+    killed = await collectOutputs([...readAllCommands, 'endpoint hashkv -w json', ...users], env)
     await server.stop('SIGKILL')
-    await pack('killed.tar.gz')
+    await archiveDataDir('killed.tar.gz')
   }
-  const about = ['status FILE -w json', 'hashkv FILE -w json', 'verify FILE']
-  const snapshot = await answers([
-    ...everything.map((line) => `${line} --snapshot FILE`),
-    ...about.map((line) => `snapshot ${line}`),
+  const snapshotCommands = ['status FILE -w json', 'hashkv FILE -w json', 'verify FILE']
+  const snapshot = await collectOutputs([
+    ...readAllCommands.map((line) => `${line} --snapshot FILE`),
+    ...snapshotCommands.map((line) => `snapshot ${line}`),
   ])
   const contexts = { XDG_CONFIG_HOME: path.join(target, 'config') }
   const files = {
-    ...(await answers(['ls conf --from DIR/conf.jsonl', 'find conf --from DIR/conf.yaml'])),
-    ...(await answers(['context list', 'context show prod', 'context show dev'], contexts)),
+    ...(await collectOutputs(['ls conf --from DIR/conf.jsonl', 'find conf --from DIR/conf.yaml'])),
+    ...(await collectOutputs(['context list', 'context show prod', 'context show dev'], contexts)),
   }
   const surface = await currentSurface()
   await writeFile(path.join(target, 'surface.json'), `${JSON.stringify(surface, null, 2)}\n`)
   const nodes = currentTypeGraph().map((node) => JSON.stringify(node))
   await writeFile(path.join(target, 'types.json'), `[\n${nodes.join(',\n')}\n]\n`)
-  const printed = { killed, snapshot, files, watches }
-  await writeFile(path.join(target, 'answers.json'), `${JSON.stringify(printed, null, 2)}\n`)
+  const outputs = { killed, snapshot, files, watches }
+  await writeFile(path.join(target, 'answers.json'), `${JSON.stringify(outputs, null, 2)}\n`)
 }
 
 try {

@@ -23,45 +23,47 @@ const count = Number(values.seeds ?? 1)
 const print = (line: string): void => void process.stdout.write(`${line}\n`)
 
 /** A long run says now and then how far it is. */
-const progressEvery = 250
+const progressIntervalSeeds = 250
 /** Seeds that a mutation may need to be found. */
-const mutationSeeds = 300
+const seedsPerMutationMax = 300
 
-async function tryMutations(): Promise<void> {
+async function runMutations(): Promise<void> {
   for (const mutation of mutations) {
     if (!mutation.name.includes(values.only)) continue
     const startedMs = performance.now()
-    const found = await findMutation(mutation, { first, count: mutationSeeds })
+    const detection = await findMutation(mutation, { first, count: seedsPerMutationMax })
     const seconds = ((performance.now() - startedMs) / 1000).toFixed(1)
-    const how = found === undefined ? 'NOT FOUND' : `seed ${found.seed}: ${found.failure}`
-    print(`${mutation.name}\n    ${seconds} s, ${how.split('\n')[0]}`)
-    if (found === undefined) process.exitCode = 1
+    const outcome =
+      detection === undefined ? 'NOT FOUND' : `seed ${detection.seed}: ${detection.failure}`
+    print(`${mutation.name}\n    ${seconds} s, ${outcome.split('\n')[0]}`)
+    if (detection === undefined) process.exitCode = 1
   }
 }
 
 async function main(): Promise<void> {
   const startedMs = performance.now()
   const totals: Record<string, number> = {}
-  let failed = 0
-  const summary = (done: number): string => {
+  let failureCount = 0
+  const summary = (doneCount: number): string => {
     const seconds = ((performance.now() - startedMs) / 1000).toFixed(1)
-    return `${done} seeds, ${failed} failed, ${seconds} s ${JSON.stringify(totals)}`
+    return `${doneCount} seeds, ${failureCount} failed, ${seconds} s ${JSON.stringify(totals)}`
   }
-  for (let done = 0; done < count; done++) {
-    const seed = first + done
+  for (let doneCount = 0; doneCount < count; doneCount++) {
+    const seed = first + doneCount
     const result = await simulate(seed, { keepTrace: values.seeds === undefined })
     if (values.seeds === undefined) print(result.trace.join('\n'))
     for (const [name, value] of Object.entries(result.figures)) {
       totals[name] = (totals[name] ?? 0) + value
     }
     if (result.failure !== undefined) {
-      failed++
+      failureCount++
       print(`seed ${seed} failed: ${result.failure}`)
     }
-    if (done % progressEvery === progressEvery - 1) print(summary(done + 1))
+    if (doneCount % progressIntervalSeeds === progressIntervalSeeds - 1)
+      print(summary(doneCount + 1))
   }
   print(summary(count))
-  process.exitCode = failed > 0 ? 1 : 0
+  process.exitCode = failureCount > 0 ? 1 : 0
 }
 
-await (values.mutations ? tryMutations() : main())
+await (values.mutations ? runMutations() : main())

@@ -41,7 +41,7 @@ try {
 }
 
 async function tutorial() {
-  say(`\n${bold('Who is there?')}`)
+  say(`\n${bold('List the members of the cluster.')}`)
   await typed('member list --write-out=table')
 
   say(`\n${bold('Store a key, read it back.')}`)
@@ -134,7 +134,7 @@ async function typed(words) {
 async function quiet(args, options) {
   const child = start(args, options)
   const code = await child.ended
-  if (code !== 0) throw new Error(`tsctl ${args.join(' ')} ended with ${code}`)
+  if (code !== 0) throw new Error(`tsctl ${args.join(' ')} exited with ${code}`)
   return child.text()
 }
 

@@ -7,10 +7,10 @@
 import fs from 'node:fs'
 import { DescriptorOutput } from '../platform/descriptor-output.js'
 import { isTerminal, ownOutput } from '../platform/own-output-bun.js'
-import { named } from '../platform/system-error.js'
+import { rethrowWithPath } from '../platform/system-error.js'
+import type { Io } from './framework/command-run.js'
 import { isEtcd } from './framework/program.js'
-import type { Io } from './framework/run.js'
-import { endProcess, isStdinDirectory, main, processIo, processWords } from './main.js'
+import { endProcess, isStdinDirectory, main, processArgs, processIo } from './main.js'
 
 declare const Bun: {
   readonly unsafe: { setJITPolicy(scale: number): void }
@@ -18,60 +18,69 @@ declare const Bun: {
 }
 
 /** A command that is not over by then is one that gains by compiled code. */
-const shortRunMs = 100
+const jitDelayMs = 100
 
 /** Runs the command line of this process with the full CLI, and exits. */
 export async function start(fastPathResult?: Io['fastPathResult']): Promise<void> {
   // The build says that nothing is to be compiled further than it is.
-  setTimeout(() => Bun.unsafe.setJITPolicy(1), shortRunMs).unref()
+  setTimeout(() => Bun.unsafe.setJITPolicy(1), jitDelayMs).unref()
   // Under the name of etcd, by a link, it is what etcd is.
   const command = isEtcd(process.argv0) ? ['server'] : []
-  const typed = processWords(hideArguments)
-  if (typed.some(runsOthers)) fillGaps()
-  endProcess(await main([...command, ...typed], executableIo(fastPathResult)))
+  const args = processArgs(hideArguments)
+  if (args.some(maySpawnChild)) reserveShellDescriptors()
+  endProcess(await main([...command, ...args], executableIo(fastPathResult)))
 }
 
 /** Words of commands that may run another one. A regular expression takes longer to begin with. */
-const runners: ReadonlySet<string> = new Set([
-  ...['lock', 'run', 'server', 'env', 'edit', '--', '--while', '-i', '--interactive'],
+const spawningArgs: ReadonlySet<string> = new Set([
+  'lock',
+  'run',
+  'server',
+  'env',
+  'edit',
+  '--',
+  '--while',
+  '-i',
+  '--interactive',
 ])
 
-const runsOthers = (word: string): boolean => runners.has(word.split('=', 1)[0] ?? '')
+const maySpawnChild = (arg: string): boolean => spawningArgs.has(arg.split('=', 1)[0] ?? '')
 
 /**
  * A child gets what a shell has opened as 3 to 9: see child.ts. Our own files and sockets must not
  * be taken for that. Directories never are.
  */
-function fillGaps(): void {
+function reserveShellDescriptors(): void {
   if (process.platform === 'win32') return
-  while (fs.openSync('/', 'r') < lastOfShell);
+  while (fs.openSync('/', 'r') < shellDescriptorMax);
 }
 
 /** In `9>file` not every shell takes a number of two digits. */
-const lastOfShell = 9
+const shellDescriptorMax = 9
 
 function executableIo(fastPathResult: Io['fastPathResult']): Io {
-  const input = () => (isTerminal(0) || isStdinDirectory() ? undefined : stdinPieces())
-  const own = {
-    ...{ input: { value: input }, stdout: { value: ownOutput() } },
+  const input = () => (isTerminal(0) || isStdinDirectory() ? undefined : stdinChunks())
+  const overrides = {
+    input: { value: input },
+    stdout: { value: ownOutput() },
     stayAwake: { value: stayAwake },
   }
-  const io = Object.defineProperties(processIo(fastPathResult), own)
+  const io = Object.defineProperties(processIo(fastPathResult), overrides)
   if (isTerminal(2)) return io
   // Nothing that is said there may be lost when the process ends.
   const atOnceBytesMax = Number.POSITIVE_INFINITY
-  const stderr = new DescriptorOutput(2, { isTTY: false, atOnceBytesMax })
+  const stderr = new DescriptorOutput(2, { isTTY: false, immediateBytesMax: atOnceBytesMax })
   return Object.defineProperties(io, { stderr: { value: stderr } })
 }
 
-async function* stdinPieces(): AsyncGenerator<Uint8Array> {
+async function* stdinChunks(): AsyncGenerator<Uint8Array> {
   try {
     // An iterator of the stream itself takes longer.
     const reader = Bun.stdin.stream().getReader()
     for (let next = await reader.read(); !next.done; next = await reader.read()) yield next.value
     reader.releaseLock() // for a prompt, which then finds nothing more to read
   } catch (error) {
-    named('/dev/stdin')(error)
+    rethrowWithPath('/dev/stdin')(error)
   }
 }
 
@@ -87,7 +96,7 @@ function hideArguments(title: string): void {
     .readFileSync('/proc/self/stat', 'latin1')
     .replace(/^.*\) /s, '')
     .split(' ')
-  const [start = 0, end = 0] = fields.slice(argumentsField, argumentsField + 2).map(Number)
+  const [start = 0, end = 0] = fields.slice(argStartField, argStartField + 2).map(Number)
   const memory = fs.openSync('/proc/self/mem', 'r+')
   const text = Buffer.alloc(end - start)
   text.write(title)
@@ -96,4 +105,4 @@ function hideArguments(title: string): void {
 }
 
 /** Of /proc/PID/stat, counted from the state: arg_start, and behind it arg_end. */
-const argumentsField = 45
+const argStartField = 45

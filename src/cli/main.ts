@@ -15,168 +15,188 @@ import { systemClock } from '../platform/clock.js'
 import { DescriptorOutput, type OutputStream } from '../platform/descriptor-output.js'
 import { blockingFiles } from '../platform/files.js'
 import { systemRandom } from '../platform/random.js'
-import { fileProblem, firstError } from '../platform/system-error.js'
+import { formatFileError, originalError } from '../platform/system-error.js'
 import { table } from './commands/table.js'
-import { titleWithoutSecrets, typedWords } from './framework/argument.js'
+import { recoverRawArgs, titleWithoutSecrets } from './framework/argument.js'
 import {
-  bytes,
+  argToBytes,
   type CommandContext,
   type CommandLine,
   type Interrupt,
   UsageError,
-} from './framework/context.js'
-import { currentContext } from './framework/contexts/current.js'
-import { type Found, find, type Tool, UnknownCommandError } from './framework/find.js'
-import { ParseError, parse, parseServerWords } from './framework/parse.js'
-import { OutputClosed, printingTo } from './framework/printing.js'
+} from './framework/command.js'
+import {
+  colorizeError,
+  createCommandRun,
+  type Io,
+  type OutputState,
+} from './framework/command-run.js'
+import { loadCurrentContext } from './framework/contexts/current.js'
+import { createOutputWriter, OutputClosed } from './framework/output-writer.js'
+import { ParseError, parseCommandLine, parseServerArgs } from './framework/parse.js'
 import { type ProgramName, programName } from './framework/program.js'
-import { type Io, newRun, shownError, type Writing } from './framework/run.js'
+import {
+  type Program,
+  type ResolvedCommand,
+  resolveCommand,
+  UnknownCommandError,
+} from './framework/resolve-command.js'
 
-export type { Io } from './framework/run.js'
+export type { Io } from './framework/command-run.js'
 
 /** What standard error may hold back for a reader that has stopped reading; a server goes on. */
-const unreadBytesMax = 1024 * 1024
+const stderrBufferBytesMax = 1024 * 1024
 
 /** Whether this process has caught a signal. It then waits for no terminal that takes nothing. */
 let isInterrupted = false
 
-const lastWordsMs = 1000
+const flushTimeoutMs = 1000
 
-const lastWords = ({ clock }: Io): Promise<void> =>
-  new Promise((resolve) => clock.after(lastWordsMs, resolve).hold?.())
+const flushTimeout = ({ clock }: Io): Promise<void> =>
+  new Promise((resolve) => clock.after(flushTimeoutMs, resolve).hold?.())
 
 /** Runs one command line; the answer is the exit code. All output is with its reader by then. */
 export async function main(argv: readonly string[], io: Io): Promise<number> {
   const warn = (text: string): void => {
     const { stderr } = io
-    if ((stderr.writableLength ?? 0) < unreadBytesMax) stderr.write(bytes(text))
+    if ((stderr.writableLength ?? 0) < stderrBufferBytesMax) stderr.write(argToBytes(text))
   }
-  const writing: Writing = { printing: printingTo(io.stdout), warn, isDebug: false }
+  const output: OutputState = { writer: createOutputWriter(io.stdout), warn, isDebug: false }
   const flush = async (): Promise<void> => {
-    const { printing } = writing
+    const { writer } = output
     // A pager is closed by whoever reads.
-    const isHurried = isInterrupted && writing.isPaged !== true
-    await (isHurried ? Promise.race([printing.flush(), lastWords(io)]) : printing.flush())
+    const hasFlushTimeout = isInterrupted && output.isPaged !== true
+    await (hasFlushTimeout ? Promise.race([writer.flush(), flushTimeout(io)]) : writer.flush())
   }
-  const tool = await toolOf(io.program ?? 'tsctl')
+  const program = await loadProgram(io.program ?? 'tsctl')
   try {
-    await perform(argv, tool, io, writing)
+    await runCommandLine(argv, program, io, output)
     await flush()
     return 0
   } catch (thrown) {
-    const error = refusalIn(thrown) ?? thrown
+    const error = findGuardError(thrown) ?? thrown
     // A reader that has seen enough ends the command, whatever that made of it: no failure.
-    if (error instanceof OutputClosed || writing.printing.isReaderGone()) {
-      if (writing.isPaged) await flush()
+    if (error instanceof OutputClosed || output.writer.isReaderGone()) {
+      if (output.isPaged) await flush()
       return 0
     }
     await flush().catch(() => undefined)
-    const isForPerson = io.stderr.isTTY === true && tool.name === 'tsctl'
-    const text = await errorText(error, argv, tool, { ...writing, isForPerson })
-    warn(isForPerson ? await shownError(text, io, writing) : text)
+    const isInteractive = io.stderr.isTTY === true && program.name === 'tsctl'
+    const text = await formatError(error, argv, program, { ...output, isInteractive })
+    warn(isInteractive ? await colorizeError(text, io, output) : text)
     return exitCode(error)
   }
 }
 
-async function toolOf(name: ProgramName): Promise<Tool> {
+async function loadProgram(name: ProgramName): Promise<Program> {
   if (name !== 'etcdutl') return { name, table }
   return { name, table: (await import('./commands/etcdutl-table.js')).etcdutlTable }
 }
 
-async function perform(
+async function runCommandLine(
   argv: readonly string[],
-  { name, table }: Tool,
+  { name, table }: Program,
   io: Io,
-  writing: Writing,
+  output: OutputState,
 ): Promise<void> {
-  const found = await find(argv, table, name)
-  const isServer = found.defined?.kind === 'command' && found.defined.isServer
-  const parsed = (isServer ? parseServerWords : parse)(found.rest, found.flags)
-  if (parsed.values.version === true && found.defined === undefined) {
-    const { allVersions } = await import('./commands/version.js')
-    return writing.printing.write(allVersions(io.program ?? 'tsctl'))
+  const resolved = await resolveCommand(argv, table, name)
+  const isServer = resolved.node?.kind === 'command' && resolved.node.isServer
+  const parsed = (isServer ? parseServerArgs : parseCommandLine)(
+    resolved.remainingArgs,
+    resolved.flags,
+  )
+  if (parsed.values.version === true && resolved.node === undefined) {
+    const { fullVersionText } = await import('./commands/version.js')
+    return output.writer.write(fullVersionText(io.program ?? 'tsctl'))
   }
-  const [unknown] = parsed.positionals
-  const isOfGroup = found.defined?.kind === 'group' && unknown !== undefined
-  if (isOfGroup && name === 'tsctl' && parsed.values.help !== true) {
-    throw new UnknownCommandError(unknown, found)
+  const [firstPositional] = parsed.positionals
+  const isUnknownSubcommand = resolved.node?.kind === 'group' && firstPositional !== undefined
+  if (isUnknownSubcommand && name === 'tsctl' && parsed.values.help !== true) {
+    throw new UnknownCommandError(firstPositional, resolved)
   }
-  const isHelp = parsed.values.help === true || found.defined?.kind !== 'command'
-  if ((isHelp || found.defined.isPaged) && io.stdout.isTTY && name === 'tsctl') {
+  const isHelp = parsed.values.help === true || resolved.node?.kind !== 'command'
+  if ((isHelp || resolved.node.isPaged) && io.stdout.isTTY && name === 'tsctl') {
     const { startPager } = await import('./framework/pager.js')
-    if (parsed.values.noPager !== true) startPager(io, writing)
+    if (parsed.values.noPager !== true) startPager(io, output)
   }
   if (isHelp) {
     const { helpText } = await import('./framework/help.js')
-    return writing.printing.write(await helpText(found, table))
+    return output.writer.write(await helpText(resolved, table))
   }
-  const { given, values, beforeSeparator, positionals } = parsed
+  const { explicitFlags, values, positionalsBeforeSeparator, positionals } = parsed
   const { env, program = 'tsctl' } = io
-  const line: CommandLine = { argv, given, values, beforeSeparator, env, program }
-  const run = found.defined.prepare(localFlags(found, values), positionals, line)
-  const context = isServer ? () => undefined : await currentContext({ parsed, env, program })
-  const { context: ctx, finish, close } = newRun(parsed, io, { writing, context })
-  const letSleep = io.stayAwake()
+  const line: CommandLine = {
+    argv,
+    explicitFlags,
+    values,
+    positionalsBeforeSeparator,
+    env,
+    program,
+  }
+  const run = resolved.node.prepare(localFlags(resolved, values), positionals, line)
+  const context = isServer ? () => undefined : await loadCurrentContext({ parsed, env, program })
+  const { context: ctx, finish, close } = createCommandRun(parsed, io, { writing: output, context })
+  const stopKeepingAlive = io.stayAwake()
   try {
     await run(ctx)
     await finish()
   } catch (thrown) {
-    const error = firstError(thrown)
-    if (!writing.printing.isReaderGone() && !isInterrupted) {
-      writing.explanation = await explained(error, ctx)
+    const error = originalError(thrown)
+    if (!output.writer.isReaderGone() && !isInterrupted) {
+      output.explanation = await tryExplainError(error, ctx)
     }
     throw error
   } finally {
     await close()
-    letSleep()
+    stopKeepingAlive()
   }
 }
 
 /** For a person; loaded when there is something to explain. */
-async function explained(error: unknown, context: CommandContext): Promise<string> {
+async function tryExplainError(error: unknown, context: CommandContext): Promise<string> {
   if (!(error instanceof Error) || error instanceof UsageError) return ''
-  const { explanation } = await import('./framework/explanation.js')
+  const { explainError } = await import('./framework/explain-error.js')
   // What goes wrong here must not hide the error that it is about.
-  return explanation(error, context).catch(() => '')
+  return explainError(error, context).catch(() => '')
 }
 
 /** The flags that the command declares, given or by default, without the global ones. */
 function localFlags(
-  { declared }: Found,
+  { declaredFlags }: ResolvedCommand,
   values: Readonly<Record<string, unknown>>,
 ): Record<string, unknown> {
   const flags: Record<string, unknown> = {}
-  for (const { key, initial } of declared) {
-    flags[key] = Object.hasOwn(values, key) ? values[key] : initial
+  for (const { key, defaultValue } of declaredFlags) {
+    flags[key] = Object.hasOwn(values, key) ? values[key] : defaultValue
   }
   return flags
 }
 
-async function errorText(
+async function formatError(
   error: unknown,
   argv: readonly string[],
-  tool: Tool,
-  { isDebug, explanation = '', isForPerson }: Writing & { isForPerson: boolean },
+  program: Program,
+  { isDebug, explanation = '', isInteractive }: OutputState & { isInteractive: boolean },
 ): Promise<string> {
   if (error instanceof UnknownCommandError || error instanceof ParseError) {
-    return (await import('./framework/mistyped.js')).mistypedText(error, argv, tool)
+    return (await import('./framework/suggestions.js')).formatCommandLineError(error, argv, program)
   }
-  const message = fileProblem(error) ?? (error instanceof Error ? error.message : String(error))
+  const message = formatFileError(error) ?? (error instanceof Error ? error.message : String(error))
   const line = message === '' ? '' : `Error: ${message}\n`
   // Scripts read etcdctl's words in the last line. To a person they say nothing that the cause
   // does not, and hide it.
-  if (isForPerson && explanation !== '' && !isDebug && etcdctlsWords.test(message)) {
+  if (isInteractive && explanation !== '' && !isDebug && etcdctlErrorPattern.test(message)) {
     return `Error: ${explanation}`
   }
-  return `${isDebug ? causesText(error) : hintOf(error)}${explanation}${line}`
+  return `${isDebug ? formatCauseChain(error) : formatHint(error)}${explanation}${line}`
 }
 
 /** Errors of a call or of the connection, as they come from the server or from Go's client. */
-const etcdctlsWords =
+const etcdctlErrorPattern =
   /^(etcd(server|client): |rpc error: |context (deadline|canceled)|tls: |x509: |open |KeyFile ).*$/
 
 /** The whole way down to the first cause, for --debug. */
-function causesText(error: unknown): string {
+function formatCauseChain(error: unknown): string {
   let text = ''
   for (let next = error; next instanceof Error; next = next.cause) {
     text += `${next.stack ?? next.message}\n`
@@ -185,7 +205,7 @@ function causesText(error: unknown): string {
 }
 
 /** A context that forbids something says so itself, whatever a command makes of it. */
-function refusalIn(error: unknown): Error | undefined {
+function findGuardError(error: unknown): Error | undefined {
   let next = error instanceof Error ? error : undefined
   while (next !== undefined && next.name !== 'GuardError') next = causeOf(next)
   return next
@@ -195,7 +215,7 @@ const causeOf = (error: unknown): Error | undefined =>
   error instanceof Error && error.cause instanceof Error ? error.cause : undefined
 
 /** What an error says for a person beside its message. */
-const hintOf = (error: unknown): string =>
+const formatHint = (error: unknown): string =>
   isObject(error) && typeof error.hint === 'string' ? `${error.hint}\n` : ''
 
 const isObject = (value: unknown): value is Record<string, unknown> =>
@@ -209,11 +229,11 @@ function exitCode(error: unknown): number {
  * The words that this process was started with, byte for byte. `show` replaces them in the list of
  * processes where one may be a password.
  */
-export function processWords(show = setTitle): readonly string[] {
-  const words = typedWords(process.argv.slice(2))
-  const title = titleWithoutSecrets(words)
-  if (title !== undefined) show(title)
-  return words
+export function processArgs(replaceTitle = setTitle): readonly string[] {
+  const args = recoverRawArgs(process.argv.slice(2))
+  const title = titleWithoutSecrets(args)
+  if (title !== undefined) replaceTitle(title)
+  return args
 }
 
 function setTitle(title: string): void {
@@ -222,42 +242,42 @@ function setTitle(title: string): void {
 
 /** Ends this process after main(), when standard error, too, has what was written to it. */
 export function endProcess(code: number): void {
-  const end = (): void => process.exit(code)
+  const exit = (): void => process.exit(code)
   const isWriting = isStderrOpen && process.stderr.writableLength > 0
-  if (isWriting) process.stderr.write('', end)
-  else end()
-  if (isInterrupted) setTimeout(end, lastWordsMs)
+  if (isWriting) process.stderr.write('', exit)
+  else exit()
+  if (isInterrupted) setTimeout(exit, flushTimeoutMs)
 }
 
 const ignore = (): void => undefined
 
 /** A signal that comes again so soon is the same one: `timeout` sends it twice. */
-const repeatMs = 200
+const duplicateSignalMs = 200
 
-function catching(listener: (signal: Interrupt) => void): () => void {
-  for (const signal of interrupts) process.on(signal, listener)
+function listenForInterrupts(listener: (signal: Interrupt) => void): () => void {
+  for (const signal of interruptSignals) process.on(signal, listener)
   return () => {
-    for (const signal of interrupts) process.off(signal, listener)
+    for (const signal of interruptSignals) process.off(signal, listener)
   }
 }
 
-const interrupts = ['SIGINT', 'SIGTERM'] as const
+const interruptSignals = ['SIGINT', 'SIGTERM'] as const
 
 let isStderrOpen = false
 
 /** Opening it takes time that a command without a word to say there should not pay. */
-function openedStderr(): NodeJS.WriteStream {
+function openStderr(): NodeJS.WriteStream {
   // When nobody reads standard error any more, nobody needs to be told.
   if (!isStderrOpen) process.stderr.on('error', () => undefined)
   isStderrOpen = true
-  return patient(process.stderr)
+  return setNonBlocking(process.stderr)
 }
 
 /**
  * Node waits for a terminal at each write, and with it all that goes on: a Ctrl-S would let a lease
  * run out and hold back signals. The handle has no public name; without it things stay as they are.
  */
-function patient<T extends NodeJS.WriteStream>(stream: T): T {
+function setNonBlocking<T extends NodeJS.WriteStream>(stream: T): T {
   const { _handle: handle } = stream as { _handle?: { setBlocking?(isBlocking: boolean): void } }
   if (stream.isTTY) handle?.setBlocking?.(false)
   return stream
@@ -266,7 +286,7 @@ function patient<T extends NodeJS.WriteStream>(stream: T): T {
 /** Neither Node nor Bun reads from one: to Node it is an empty input. */
 export const isStdinDirectory = (): boolean => fstatSync(0).isDirectory()
 
-function openedStdin(): Io['stdin'] {
+function openStdin(): Io['stdin'] {
   if (!isStdinDirectory()) return process.stdin
   const error = Object.assign(new Error('read /dev/stdin: is a directory'), { code: 'EISDIR' })
   return new Readable({
@@ -279,10 +299,14 @@ function openedStdin(): Io['stdin'] {
 let fileOutput: OutputStream | undefined
 
 /** Of a file on a full disk, Node's own stream takes a write for done that was done in part. */
-function openedStdout(): OutputStream {
+function openStdout(): OutputStream {
   const stream: OutputStream = process.stdout
-  if (stream instanceof DescriptorOutput || !fstatSync(1).isFile()) return patient(process.stdout)
-  fileOutput ??= new DescriptorOutput(1, { isTTY: false, atOnceBytesMax: Number.POSITIVE_INFINITY })
+  if (stream instanceof DescriptorOutput || !fstatSync(1).isFile())
+    return setNonBlocking(process.stdout)
+  fileOutput ??= new DescriptorOutput(1, {
+    isTTY: false,
+    immediateBytesMax: Number.POSITIVE_INFINITY,
+  })
   return fileOutput
 }
 
@@ -298,8 +322,8 @@ function isOneOutput(): boolean {
 }
 
 /** The first process of a container gets only the signals that it listens to. */
-function endBySignals(): void {
-  for (const signal of ['SIGHUP', ...interrupts] as const) {
+function exitOnSignals(): void {
+  for (const signal of ['SIGHUP', ...interruptSignals] as const) {
     process.on(signal, () => {
       if (process.listenerCount(signal) === 1) process.exit(128 + constants.signals[signal])
     })
@@ -308,17 +332,17 @@ function endBySignals(): void {
 
 /** The process that this code runs in. Its streams are opened when they are asked for. */
 export function processIo(fastPathResult?: Io['fastPathResult']): Io {
-  if (process.pid === 1) endBySignals()
+  if (process.pid === 1) exitOnSignals()
   return {
     fastPathResult,
     get stdin() {
-      return openedStdin()
+      return openStdin()
     },
     get stdout() {
-      return openedStdout()
+      return openStdout()
     },
     get stderr() {
-      return openedStderr()
+      return openStderr()
     },
     get isOneOutput() {
       return isOneOutput()
@@ -330,17 +354,17 @@ export function processIo(fastPathResult?: Io['fastPathResult']): Io {
     random: systemRandom,
     files: blockingFiles,
     onInterrupt(callback) {
-      let lastAt = Number.NEGATIVE_INFINITY
+      let lastSignalMs = Number.NEGATIVE_INFINITY
       const onSignal = (signal: Interrupt): void => {
-        if (performance.now() - lastAt < repeatMs) return
-        lastAt = performance.now()
+        if (performance.now() - lastSignalMs < duplicateSignalMs) return
+        lastSignalMs = performance.now()
         isInterrupted = true
         callback(signal)
       }
-      const stop = catching(onSignal)
+      const stop = listenForInterrupts(onSignal)
       return () => {
-        const isRecent = performance.now() - lastAt < repeatMs
-        if (isRecent) setTimeout(catching(ignore), repeatMs).unref()
+        const isRecent = performance.now() - lastSignalMs < duplicateSignalMs
+        if (isRecent) setTimeout(listenForInterrupts(ignore), duplicateSignalMs).unref()
         stop()
       }
     },

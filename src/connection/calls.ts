@@ -8,12 +8,12 @@ import { apiVersion } from '../protocol/etcd/version.js'
 import type { Channel, ClientStream } from '../protocol/grpc/client/channel.js'
 import { closingError } from '../protocol/grpc/status.js'
 import {
-  answerTo,
   ContextError,
-  callError,
-  isOldRevision,
-  isTokenRefused,
+  convertCallError,
+  isAuthOldRevision,
+  isTokenRejected,
   NoAddressError,
+  withFailedCall,
 } from './errors.js'
 import { pause, withRetry } from './retry.js'
 import type { User } from './token.js'
@@ -30,7 +30,7 @@ export interface CallOptions {
   isRepeatable?: boolean | undefined
 }
 
-export interface CallParts {
+export interface CallDeps {
   /** undefined: no endpoint is one that can be dialled; `problems` says why. */
   channel: Channel | undefined
   problems: readonly string[]
@@ -50,7 +50,7 @@ export interface CallParts {
  * What a call does, and so whether it may reach a server twice. A read may; a repeatable write,
  * too; a write never. A local job never, either, and the member does it without a leader.
  */
-export type Effect = 'read' | 'repeatable' | 'write' | 'local'
+export type CallEffect = 'read' | 'repeatable' | 'write' | 'local'
 
 interface StreamOptions {
   deadlineMs?: number | undefined
@@ -64,7 +64,12 @@ interface StreamOptions {
 }
 
 export interface Calls {
-  unary(path: string, request: Uint8Array, effect: Effect, options?: CallOptions): Promise<Buffer>
+  unary(
+    path: string,
+    request: Uint8Array,
+    effect: CallEffect,
+    options?: CallOptions,
+  ): Promise<Buffer>
   /** A stream's errors are as the transport throws them: who resumes it must tell them apart. */
   stream(path: string, options?: StreamOptions): ClientStream
   /** Gets a token for the user; nothing without one. */
@@ -74,28 +79,28 @@ export interface Calls {
   /** The server in use cannot serve; later calls go to another, if there is one. */
   switchAddress(): void
   /** The error to show for one that the transport threw. */
-  named(error: unknown, options?: CallOptions): unknown
+  convertError(error: unknown, options?: CallOptions): unknown
   /** Aborted with the caller's own signal, and when the connection ends: for loops and pauses. */
-  signal(own?: AbortSignal): AbortSignal
+  signal(callerSignal?: AbortSignal): AbortSignal
   /** Ends every call, and all that goes on between calls. */
   close(): void
   readonly clock: Clock
   readonly random: Random
 }
 
-export function newCalls(parts: CallParts): Calls {
-  return new Caller(parts)
+export function createCalls(deps: CallDeps): Calls {
+  return new Caller(deps)
 }
 
 /**
  * How long the first copy of a repeatable write may take; each next one has twice the time. What a
  * member passes on to a leader that dies or hangs is lost, and etcd says so after seven seconds.
  */
-const patienceMs = 2000
+const firstAttemptTimeoutMs = 2000
 
 interface Login {
   readonly token: Promise<string | undefined>
-  readonly sinceMs: number
+  readonly startedAtMs: number
 }
 
 /**
@@ -107,44 +112,44 @@ export interface SharedLogin {
 }
 
 /** After a restore a cluster may wait for the revision of an older token, and never refuse it. */
-const loginMaxMs = 10_000
+const maxSharedLoginAgeMs = 10_000
 
 /** Another connection may log in at a silent member, and wait for it as long as it likes. */
-const othersLoginMs = 500
+const sharedLoginWaitMs = 500
 
 /** A member that knows of no leader refuses the call, and ends the stream. */
-const withLeader = { hasleader: 'true' }
+const requireLeaderMetadata = { hasleader: 'true' }
 
 class Caller implements Calls {
   readonly clock: Clock
   readonly random: Random
-  readonly #parts: CallParts
+  readonly #deps: CallDeps
   #token: string | undefined
   /** Where the token is from. */
   #login: Login | undefined
   #pendingLogin: Promise<void> | undefined
-  readonly #ending = new AbortController()
+  readonly #closeController = new AbortController()
 
-  constructor(parts: CallParts) {
-    this.clock = parts.clock
-    this.random = parts.random
-    this.#parts = parts
-    this.#token = parts.token
-    allowManyListeners(this.#ending.signal) // as many as there are watches and pauses
-    parts.signal?.addEventListener('abort', this.#follow)
-    if (parts.signal?.aborted) this.#follow()
+  constructor(deps: CallDeps) {
+    this.clock = deps.clock
+    this.random = deps.random
+    this.#deps = deps
+    this.#token = deps.token
+    allowManyListeners(this.#closeController.signal) // as many as there are watches and pauses
+    deps.signal?.addEventListener('abort', this.#forwardAbort)
+    if (deps.signal?.aborted) this.#forwardAbort()
   }
 
-  readonly #follow = (): void => this.#ending.abort(this.#parts.signal?.reason)
+  readonly #forwardAbort = (): void => this.#closeController.abort(this.#deps.signal?.reason)
 
   close(): void {
-    this.#parts.signal?.removeEventListener('abort', this.#follow)
-    this.#ending.abort(closingError({ unprocessed: false }))
+    this.#deps.signal?.removeEventListener('abort', this.#forwardAbort)
+    this.#closeController.abort(closingError({ unprocessed: false }))
   }
 
-  signal(own?: AbortSignal): AbortSignal {
-    const { signal } = this.#ending
-    return own === undefined ? signal : AbortSignal.any([own, signal])
+  signal(callerSignal?: AbortSignal): AbortSignal {
+    const { signal } = this.#closeController
+    return callerSignal === undefined ? signal : AbortSignal.any([callerSignal, signal])
   }
 
   /**
@@ -152,49 +157,56 @@ class Caller implements Calls {
    * calls listen to would be slow, for each looks through all the listeners, and one that each is
    * put together with would remember them all.
    */
-  #transportSignal(own: AbortSignal | undefined): { signal?: AbortSignal } {
-    const { signal } = this.#parts
-    if (own !== undefined && signal !== undefined) return { signal: AbortSignal.any([own, signal]) }
-    const one = own ?? signal
-    return one === undefined ? {} : { signal: one }
+  #transportSignal(callerSignal: AbortSignal | undefined): { signal?: AbortSignal } {
+    const { signal } = this.#deps
+    if (callerSignal !== undefined && signal !== undefined)
+      return { signal: AbortSignal.any([callerSignal, signal]) }
+    const onlySignal = callerSignal ?? signal
+    return onlySignal === undefined ? {} : { signal: onlySignal }
   }
 
   async unary(
     path: string,
     request: Uint8Array,
-    effect: Effect,
+    effect: CallEffect,
     options: CallOptions = {},
   ): Promise<Buffer> {
-    const { endpointCount } = this.#parts
+    const { endpointCount } = this.#deps
     const deadline = this.#deadline(options.deadlineMs)
-    const sent = this.#transportSignal(options.signal)
+    const signalOption = this.#transportSignal(options.signal)
     const signal = () => this.signal(options.signal)
     const isRepeatable = effect === 'read' || effect === 'repeatable'
     const needsLeader = effect === 'write' || effect === 'repeatable'
     let attempt = 0
-    const limit = () => {
+    const attemptDeadline = () => {
       if (effect !== 'repeatable') return deadline
-      return Math.min(this.clock.now() + patienceMs * 2 ** (attempt - 1), deadline ?? Infinity)
+      return Math.min(
+        this.clock.now() + firstAttemptTimeoutMs * 2 ** (attempt - 1),
+        deadline ?? Infinity,
+      )
     }
     const call = () =>
       this.#channel().unary(path, request, {
         attempt: ++attempt,
-        metadata: this.#metadata({ ...(needsLeader && withLeader), ...options.metadata }),
+        metadata: this.#metadata({
+          ...(needsLeader && requireLeaderMetadata),
+          ...options.metadata,
+        }),
         idempotent: effect === 'read',
         isRepeatable,
         ...(options.receiveMaxBytes !== undefined && { receiveMaxBytes: options.receiveMaxBytes }),
-        ...sent,
-        ...this.#timeLeft(limit()),
+        ...signalOption,
+        ...this.#timeLeft(attemptDeadline()),
       })
-    const { clock, random, switchAddress, renewToken: repair } = this
+    const { clock, random, switchAddress, renewToken: recover } = this
     try {
       return await withRetry(
         call,
         { clock, random, endpointCount, switchAddress },
-        { isRepeatable, needsLeader, deadline, signal, repair },
+        { isRepeatable, needsLeader, deadline, signal, recover },
       )
     } catch (error) {
-      throw answerTo({ path, request }, this.named(error, options))
+      throw withFailedCall({ path, request }, this.convertError(error, options))
     }
   }
 
@@ -202,7 +214,7 @@ class Caller implements Calls {
     const { signal, deadlineMs, needsLeader, ...rest } = options
     return this.#channel().stream(path, {
       ...rest,
-      metadata: this.#metadata(needsLeader ? withLeader : undefined),
+      metadata: this.#metadata(needsLeader ? requireLeaderMetadata : undefined),
       // All that etcd streams is read, or a lease that is renewed.
       isRepeatable: true,
       ...this.#transportSignal(signal),
@@ -211,37 +223,41 @@ class Caller implements Calls {
   }
 
   async login(): Promise<void> {
-    const { user } = this.#parts
+    const { user } = this.#deps
     if (user === undefined) return
-    const { sharedLogin = {} } = this.#parts
-    const known = sharedLogin.last
+    const { sharedLogin = {} } = this.#deps
+    const lastLogin = sharedLogin.last
     const nowMs = this.clock.now()
     // The one that this connection went by is over.
-    if (known !== undefined && known !== this.#login && nowMs - known.sinceMs < loginMaxMs) {
-      this.#login = known
-      this.#token = await this.#tokenOf(known)
+    if (
+      lastLogin !== undefined &&
+      lastLogin !== this.#login &&
+      nowMs - lastLogin.startedAtMs < maxSharedLoginAgeMs
+    ) {
+      this.#login = lastLogin
+      this.#token = await this.#waitForSharedToken(lastLogin)
       if (this.#token !== undefined) return
     }
-    this.#login = { token: this.#authenticated(user), sinceMs: nowMs }
+    this.#login = { token: this.#authenticate(user), startedAtMs: nowMs }
     sharedLogin.last = this.#login
     this.#token = await this.#login.token
   }
 
   /** Of the login of another connection; undefined where there is none in time. */
-  async #tokenOf({ token }: Login): Promise<string | undefined> {
-    const over = new AbortController()
-    const late = pause(this, othersLoginMs, { signal: this.signal(over.signal) })
+  async #waitForSharedToken({ token }: Login): Promise<string | undefined> {
+    const timerController = new AbortController()
+    const timeout = pause(this, sharedLoginWaitMs, { signal: this.signal(timerController.signal) })
     try {
-      return (await Promise.race([token, late])) ?? undefined
+      return (await Promise.race([token, timeout])) ?? undefined
     } catch {
       return undefined
     } finally {
-      over.abort()
+      timerController.abort()
     }
   }
 
-  async #authenticated(user: User): Promise<string | undefined> {
-    const { dialTimeoutMs } = this.#parts
+  async #authenticate(user: User): Promise<string | undefined> {
+    const { dialTimeoutMs } = this.#deps
     const { authenticate } = await import('./token.js')
     const deadline = dialTimeoutMs > 0 ? this.#deadline(dialTimeoutMs) : undefined
     const call = {
@@ -257,15 +273,15 @@ class Caller implements Calls {
         }),
       )
     } catch (error) {
-      throw this.named(error)
+      throw this.convertError(error)
     }
   }
 
   readonly renewToken = async (error: unknown): Promise<boolean> => {
-    if (!isTokenRefused(error)) return false
+    if (!isTokenRejected(error)) return false
     // A client certificate is looked at anew with each call. When users or roles were edited
     // between that and the log, nothing was done, and the next call is judged by the new ones.
-    if (this.#parts.user === undefined) return this.#token === undefined && isOldRevision(error)
+    if (this.#deps.user === undefined) return this.#token === undefined && isAuthOldRevision(error)
     // Calls that fail together wait for one new token together.
     this.#pendingLogin ??= this.login().finally(() => {
       this.#pendingLogin = undefined
@@ -275,25 +291,25 @@ class Caller implements Calls {
   }
 
   readonly switchAddress = (): void => {
-    if (this.#parts.endpointCount > 1) this.#parts.channel?.switchAddress()
+    if (this.#deps.endpointCount > 1) this.#deps.channel?.switchAddress()
   }
 
-  named(error: unknown, { signal }: CallOptions = {}): unknown {
-    return callError(error, {
-      aborted: signal?.aborted === true || this.#parts.signal?.aborted === true,
-      lastConnectError: this.#parts.channel?.lastConnectError,
+  convertError(error: unknown, { signal }: CallOptions = {}): unknown {
+    return convertCallError(error, {
+      aborted: signal?.aborted === true || this.#deps.signal?.aborted === true,
+      lastConnectError: this.#deps.channel?.lastConnectError,
     })
   }
 
   #channel(): Channel {
-    const { channel, problems } = this.#parts
+    const { channel, problems } = this.#deps
     if (channel !== undefined) return channel
     throw new ContextError('deadlineExceeded', { cause: new NoAddressError(problems.join('; ')) })
   }
 
-  #metadata(more?: Readonly<Record<string, string>>): Readonly<Record<string, string>> {
+  #metadata(extra?: Readonly<Record<string, string>>): Readonly<Record<string, string>> {
     const token = this.#token === undefined ? {} : { token: this.#token }
-    return { 'client-api-version': apiVersion, ...token, ...more }
+    return { 'client-api-version': apiVersion, ...token, ...extra }
   }
 
   #deadline(ms: number | undefined): number | undefined {
@@ -304,6 +320,6 @@ class Caller implements Calls {
     if (deadline === undefined) return {}
     const deadlineMs = deadline - this.clock.now()
     if (deadlineMs > 0) return { deadlineMs }
-    throw new ContextError('deadlineExceeded', { cause: this.#parts.channel?.lastConnectError })
+    throw new ContextError('deadlineExceeded', { cause: this.#deps.channel?.lastConnectError })
   }
 }

@@ -2,7 +2,7 @@
 // every revision. Other than a watch (watch-stream.ts) it does not outlive its connection: the
 // next one may lead to a cluster with another history, and only the caller can tell.
 import { WatchRequest, type WatchResponse } from '../protocol/etcd/gen/rpc.js'
-import { type WatchAnswer, watchAnswer } from '../protocol/etcd/watch-answer.js'
+import { type ParsedWatchResponse, parseWatchResponse } from '../protocol/etcd/watch-response.js'
 import { RpcError, Status } from '../protocol/grpc/status.js'
 import type { Calls } from './calls.js'
 import { CompactedError } from './errors.js'
@@ -26,7 +26,7 @@ export interface ChangeStream {
    * Those of all watches. Throws when the stream breaks or a watch is refused; CompactedError when
    * it begins with a revision that is gone.
    */
-  answers(): AsyncGenerator<WatchAnswer, void, undefined>
+  answers(): AsyncGenerator<ParsedWatchResponse, void, undefined>
 }
 
 /** An answer was larger than the caller takes at once. */
@@ -46,17 +46,17 @@ export function openChangeStream(
   }
   return {
     watch(id, from) {
-      const all = { key: openEnd, range_end: openEnd }
-      const place = { watch_id: String(id), start_revision: String(from) }
-      send({ create_request: { ...all, ...place, fragment: isFragmented } })
+      const allKeys = { key: openEnd, range_end: openEnd }
+      const position = { watch_id: String(id), start_revision: String(from) }
+      send({ create_request: { ...allKeys, ...position, fragment: isFragmented } })
     },
     cancel: (id) => send({ cancel_request: { watch_id: String(id) } }),
     async *answers() {
       try {
         for await (const message of stream) {
-          const answer = watchAnswer(message)
-          checkServed(answer.rest)
-          yield answer
+          const response = parseWatchResponse(message)
+          throwIfCanceled(response.rest)
+          yield response
         }
         throw new RpcError(Status.unavailable, 'the stream has ended')
       } catch (error) {
@@ -66,7 +66,7 @@ export function openChangeStream(
         // Another member may serve, and another token may do.
         calls.switchAddress()
         await calls.renewToken(error)
-        throw calls.named(error, { signal })
+        throw calls.convertError(error, { signal })
       } finally {
         stream.cancel()
       }
@@ -75,8 +75,8 @@ export function openChangeStream(
 }
 
 /** An end that was asked for has no reason. */
-function checkServed(answer: WatchResponse): void {
-  const { canceled, compact_revision, cancel_reason } = answer
+function throwIfCanceled(response: WatchResponse): void {
+  const { canceled, compact_revision, cancel_reason } = response
   if (!canceled) return
   if (compact_revision !== '0') throw new CompactedError(Number(compact_revision))
   const [, details = cancel_reason] =

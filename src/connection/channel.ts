@@ -1,11 +1,11 @@
 // channel.ts: from the settings of a connection to its channel: endpoints, TLS files, limits.
 import {
   type Channel,
-  type Judge,
+  type DialDiagnoser,
   openChannel,
   type TlsOptions,
 } from '../protocol/grpc/client/channel.js'
-import type { ConnectOptions, ConnectParts, TlsSettings } from './connection.js'
+import type { ConnectDeps, ConnectOptions, TlsSettings } from './connection.js'
 import { isTlsSet, parseEndpoints } from './endpoints.js'
 import { ConnectionError } from './errors.js'
 
@@ -15,52 +15,63 @@ export interface OpenedChannel {
   endpointCount: number
 }
 
-const sendMaxBytesDefault = 2 * 1024 * 1024
-const receiveMaxBytesDefault = 2 ** 31 - 1
+const defaultMaxSendBytes = 2 * 1024 * 1024
+const defaultMaxReceiveBytes = 2 ** 31 - 1
 
 /** Servers take more frequent pings for an attack; Go's transport raises shorter times, too. */
-const keepaliveTimeMsMin = 10_000
+const minKeepaliveTimeMs = 10_000
 
-export async function channelOf(
+export async function createChannel(
   options: ConnectOptions,
-  parts: ConnectParts,
+  deps: ConnectDeps,
 ): Promise<OpenedChannel> {
   const { tls, maxSendBytes, maxReceiveBytes, keepaliveTimeMs, keepaliveTimeoutMs } = options
-  const { clock, random, lookup } = parts
+  const { clock, random, lookup } = deps
   const { addresses, secure, problems } = parseEndpoints(options.endpoints, tls)
   // The files are read even for an http:// endpoint, because a bad file is a mistake either way.
-  const files = await readFiles(tls)
-  const sendMaxBytes = maxSendBytes || sendMaxBytesDefault
-  const receiveMaxBytes = maxReceiveBytes || receiveMaxBytesDefault
+  const files = await readTlsFiles(tls)
+  const sendMaxBytes = maxSendBytes || defaultMaxSendBytes
+  const receiveMaxBytes = maxReceiveBytes || defaultMaxReceiveBytes
   if (maxSendBytes > 0 && maxReceiveBytes > 0 && sendMaxBytes > receiveMaxBytes) {
-    const sent = `send limit (${sendMaxBytes} bytes)`
+    const sendLimitText = `send limit (${sendMaxBytes} bytes)`
     throw new ConnectionError(
-      `gRPC message recv limit (${receiveMaxBytes} bytes) must be greater than ${sent}`,
+      `gRPC message recv limit (${receiveMaxBytes} bytes) must be greater than ${sendLimitText}`,
     )
   }
-  const found = { problems, endpointCount: addresses.length }
-  if (addresses.length === 0) return { channel: undefined, ...found }
+  const endpointInfo = { problems, endpointCount: addresses.length }
+  if (addresses.length === 0) return { channel: undefined, ...endpointInfo }
 
-  const trusted = secure ? await trusting(files, parts) : undefined
+  const tlsOptions = secure ? await addSystemAuthorities(files, deps) : undefined
   const channel = openChannel({
     addresses,
     isSpread: options.isSpread === true,
-    ...(trusted && { tls: trusted }),
-    renewedTls: trusted && parts.renewingTls?.(tls, trusted),
-    ...{ sendMaxBytes, receiveMaxBytes, keepaliveTimeoutMs, clock, random, lookup },
-    keepaliveTimeMs: keepaliveTimeMs > 0 ? Math.max(keepaliveTimeMs, keepaliveTimeMsMin) : 0,
-    ...(options.givesUp && { judge: judgeFor(trusted, parts) }),
+    ...(tlsOptions && { tls: tlsOptions }),
+    renewedTls: tlsOptions && deps.createTlsReloader?.(tls, tlsOptions),
+    sendMaxBytes,
+    receiveMaxBytes,
+    keepaliveTimeoutMs,
+    clock,
+    random,
+    lookup,
+    keepaliveTimeMs: keepaliveTimeMs > 0 ? Math.max(keepaliveTimeMs, minKeepaliveTimeMs) : 0,
+    ...(options.givesUp && { diagnose: dialFailureClassifier(tlsOptions, deps) }),
   })
-  return { channel: parts.through?.(channel) ?? channel, ...found }
+  return { channel: deps.wrapChannel?.(channel) ?? channel, ...endpointInfo }
 }
 
-const readFiles = async (tls: TlsSettings): Promise<TlsOptions> =>
+const readTlsFiles = async (tls: TlsSettings): Promise<TlsOptions> =>
   isTlsSet(tls) ? (await import('./tls.js')).readTls(tls) : {}
 
-const judgeFor =
-  (tls: TlsOptions | undefined, { clock, lookup }: ConnectParts): Judge =>
+const dialFailureClassifier =
+  (tls: TlsOptions | undefined, { clock, lookup }: ConnectDeps): DialDiagnoser =>
   async (failures) =>
-    (await import('./diagnosis/evidence.js')).judged(failures, { tls, clock, lookup })
+    (await import('./diagnosis/diagnose-failure.js')).classifyDialFailures(failures, {
+      tls,
+      clock,
+      lookup,
+    })
 
-const trusting = async (files: TlsOptions, { env = {} }: ConnectParts): Promise<TlsOptions> =>
-  (await import('./tls.js')).withAuthorities(files, env)
+const addSystemAuthorities = async (
+  files: TlsOptions,
+  { env = {} }: ConnectDeps,
+): Promise<TlsOptions> => (await import('./tls.js')).withAuthorities(files, env)

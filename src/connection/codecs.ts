@@ -3,13 +3,13 @@
 // messages of all calls takes longer than a call.
 import { Permission_Type } from '../protocol/etcd/gen/auth.js'
 import * as rpc from '../protocol/etcd/gen/rpc.js'
-import { MemberUrlError, memberUrl } from '../protocol/etcd/member-url.js'
-import type { CallOptions, Effect } from './calls.js'
+import { MemberUrlError, parseMemberUrl } from '../protocol/etcd/member-url.js'
+import type { CallEffect, CallOptions } from './calls.js'
 
 interface MethodCodec<Request = unknown, Response = unknown> {
   readonly request: rpc.MessageFns<Request>
   readonly response: rpc.MessageFns<Response>
-  readonly effect: Effect
+  readonly effect: CallEffect
   /** The fields of the request, at any depth, that may hold the name of a number. */
   readonly enums: EnumFields | undefined
 }
@@ -19,7 +19,7 @@ type EnumFields = Readonly<Record<string, Readonly<Record<string, number>>>>
 
 /** Of a method with this effect. */
 const codec =
-  (effect: Effect) =>
+  (effect: CallEffect) =>
   <Request, Response>(
     request: rpc.MessageFns<Request>,
     response: rpc.MessageFns<Response>,
@@ -41,13 +41,13 @@ const compareEnums = {
 }
 
 /** Malformed URLs are never sent: members of etcd panic on them at every start from then on. */
-const withSoundUrls = <Message extends { peerURLs: string[] }>(
+const withPeerUrlValidation = <Message extends { peerURLs: string[] }>(
   codec: rpc.MessageFns<Message>,
 ): rpc.MessageFns<Message> => ({
   ...codec,
   encode(message, writer) {
     if (message.peerURLs.length === 0) throw new MemberUrlError('no valid URLs given')
-    const peerURLs = message.peerURLs.map((url) => memberUrl(url).text)
+    const peerURLs = message.peerURLs.map((url) => parseMemberUrl(url).text)
     return codec.encode({ ...message, peerURLs }, writer)
   },
 })
@@ -62,9 +62,10 @@ const services = {
     compact: () => write(rpc.CompactionRequest, rpc.CompactionResponse),
   },
   Cluster: {
-    memberAdd: () => write(withSoundUrls(rpc.MemberAddRequest), rpc.MemberAddResponse),
+    memberAdd: () => write(withPeerUrlValidation(rpc.MemberAddRequest), rpc.MemberAddResponse),
     memberRemove: () => write(rpc.MemberRemoveRequest, rpc.MemberRemoveResponse),
-    memberUpdate: () => write(withSoundUrls(rpc.MemberUpdateRequest), rpc.MemberUpdateResponse),
+    memberUpdate: () =>
+      write(withPeerUrlValidation(rpc.MemberUpdateRequest), rpc.MemberUpdateResponse),
     memberList: () => read(rpc.MemberListRequest, rpc.MemberListResponse),
     memberPromote: () => write(rpc.MemberPromoteRequest, rpc.MemberPromoteResponse),
   },
@@ -124,20 +125,22 @@ type Services = Readonly<Record<string, Readonly<Record<string, () => MethodCode
  * A service with the types of the 3.7 messages. At run time it is etcd3's own RPC client, whose
  * declarations stop at 3.4. A method whose request has no fields takes none.
  */
-type Client<Service extends keyof typeof services> = {
-  readonly [Method in keyof (typeof services)[Service]]: Call<(typeof services)[Service][Method]>
+type ServiceClient<Service extends keyof typeof services> = {
+  readonly [Method in keyof (typeof services)[Service]]: UnaryMethod<
+    (typeof services)[Service][Method]
+  >
 }
-type Call<Codec> = Codec extends () => MethodCodec<infer Request, infer Response>
+type UnaryMethod<Codec> = Codec extends () => MethodCodec<infer Request, infer Response>
   ? keyof Request extends never
     ? (options?: CallOptions) => Promise<Response>
     : (request: rpc.DeepPartial<Request>, options?: CallOptions) => Promise<Response>
   : never
 
-export type KvClient = Client<'KV'>
-export type LeaseClient = Client<'Lease'>
-export type ClusterClient = Client<'Cluster'>
-export type MaintenanceClient = Client<'Maintenance'>
-export type AuthClient = Client<'Auth'>
+export type KvClient = ServiceClient<'KV'>
+export type LeaseClient = ServiceClient<'Lease'>
+export type ClusterClient = ServiceClient<'Cluster'>
+export type MaintenanceClient = ServiceClient<'Maintenance'>
+export type AuthClient = ServiceClient<'Auth'>
 
 export function methodCodec(service: string, method: string): MethodCodec {
   const codec = (services as Services)[service]?.[method]
@@ -145,7 +148,7 @@ export function methodCodec(service: string, method: string): MethodCodec {
   return codec()
 }
 
-export const encodedRange = (request: rpc.DeepPartial<rpc.RangeRequest>): Uint8Array =>
+export const encodeRangeRequest = (request: rpc.DeepPartial<rpc.RangeRequest>): Uint8Array =>
   rpc.RangeRequest.encode(rpc.RangeRequest.fromPartial(request)).finish()
 
 /**
@@ -167,11 +170,11 @@ export function withEnumNumbers(message: unknown, fields: EnumFields): unknown {
 
 function enumNumber(value: unknown, numbers: Readonly<Record<string, number>>): unknown {
   if (typeof value !== 'string') return value
-  const wanted = plain(value)
-  const found = Object.entries(numbers).find(([name]) => plain(name) === wanted)
-  if (found === undefined) throw new TypeError(`${value} is none of ${Object.keys(numbers)}`)
-  return found[1]
+  const normalized = normalizeEnumName(value)
+  const match = Object.entries(numbers).find(([name]) => normalizeEnumName(name) === normalized)
+  if (match === undefined) throw new TypeError(`${value} is none of ${Object.keys(numbers)}`)
+  return match[1]
 }
 
 /** NotEqual and NOT_EQUAL are one name. */
-const plain = (name: string): string => name.replaceAll('_', '').toUpperCase()
+const normalizeEnumName = (name: string): string => name.replaceAll('_', '').toUpperCase()

@@ -10,33 +10,33 @@ import {
   LeaseClient,
   MaintenanceClient,
 } from 'etcd3/lib/rpc.js'
-import { type CallOptions, type Calls, newCalls } from './calls.js'
-import { channelOf, type OpenedChannel } from './channel.js'
+import { type CallOptions, type Calls, createCalls } from './calls.js'
+import { createChannel, type OpenedChannel } from './channel.js'
 import type * as Codecs from './codecs.js'
-import type { Connection, ConnectOptions, ConnectParts, Watch } from './connection.js'
+import type { ConnectDeps, Connection, ConnectOptions, Watch } from './connection.js'
 import { ConnectionError } from './errors.js'
 import type { Guard } from './guard.js'
 
 export type * from './connection.js'
 
 /** Fails with a ConnectionError where etcdctl exits before its first call. */
-export async function connect(options: ConnectOptions, parts: ConnectParts): Promise<Connection> {
-  const channel = await channelOf(options, parts)
+export async function connect(options: ConnectOptions, deps: ConnectDeps): Promise<Connection> {
+  const channel = await createChannel(options, deps)
   const { user } = options
   const token = options.token || undefined
-  const unguarded = newCalls({
+  const unguarded = createCalls({
     ...channel,
-    clock: parts.clock,
-    random: parts.random,
-    signal: parts.signal,
+    clock: deps.clock,
+    random: deps.random,
+    signal: deps.signal,
     token,
     // An empty password is no password: etcdctl then goes on as nobody.
     user: token === undefined && user?.name && user.password ? user : undefined,
-    sharedLogin: parts.sharedLogin,
+    sharedLogin: deps.sharedLogin,
     dialTimeoutMs: options.dialTimeoutMs,
   })
-  const { guard, calls } = await guardedCalls(unguarded, options)
-  const connection = newConnection(calls, channel, { ...options, guard })
+  const { guard, calls } = await applyGuard(unguarded, options)
+  const connection = createConnection(calls, channel, { ...options, guard })
   try {
     await calls.login()
   } catch (error) {
@@ -47,22 +47,22 @@ export async function connect(options: ConnectOptions, parts: ConnectParts): Pro
   return connection
 }
 
-async function guardedCalls(
+async function applyGuard(
   calls: Calls,
   { guard: rules }: ConnectOptions,
 ): Promise<{ calls: Calls; guard?: Guard }> {
   if (rules === undefined) return { calls }
-  const { guarded, newGuard } = await import('./guard.js')
-  const guard = newGuard(rules)
-  return { calls: guarded(calls, guard), guard }
+  const { withGuard, createGuard } = await import('./guard.js')
+  const guard = createGuard(rules)
+  return { calls: withGuard(calls, guard), guard }
 }
 
-function newConnection(
+function createConnection(
   calls: Calls,
   { channel, endpointCount }: OpenedChannel,
   { dialTimeoutMs, guard }: Pick<ConnectOptions, 'dialTimeoutMs'> & { guard: Guard | undefined },
 ): Connection {
-  const callable = newCallable(calls)
+  const callable = createCallable(calls)
   // Each when it is asked for, for few are. codecs.ts says which types they have here.
   const client = (Client: new (on: ICallable<never>) => unknown) => new Client(callable) as never
   return {
@@ -83,18 +83,20 @@ function newConnection(
       return client(AuthClient)
     },
     async rangeRaw(request, options) {
-      const bytes = (await import('./codecs.js')).encodedRange(request)
+      const bytes = (await import('./codecs.js')).encodeRangeRequest(request)
       return calls.unary(methodPath('KV', 'range'), bytes, 'read', options)
     },
     async manyRanges(requests, options) {
       return (await import('./server-stream.js')).manyRanges(calls, requests, options)
     },
     async *rangeStream(range, options) {
-      const { rangePieces } = await import('./server-stream.js')
-      yield* rangePieces(calls, { range, endpointCount }, options)
+      const { streamRange } = await import('./server-stream.js')
+      yield* streamRange(calls, { range, endpointCount }, options)
     },
     watch: (create, options) =>
-      lateWatch(async () => (await import('./watch-stream.js')).newWatch(calls, create, options)),
+      lazyWatch(async () =>
+        (await import('./watch-stream.js')).createWatch(calls, create, options),
+      ),
     async *pastEvents(span, options) {
       const { pastEvents } = await import('./past-events.js')
       yield* pastEvents(calls, span, options)
@@ -103,13 +105,13 @@ function newConnection(
       return (await import('./change-stream.js')).openChangeStream(calls, options)
     },
     async *keepAlive(leaseId, { once, ...options } = {}) {
-      const { keptAlive, renewedOnce } = await import('./lease-keeper.js')
-      if (once) yield await renewedOnce(calls, leaseId, options)
-      else yield* keptAlive(calls, leaseId, { ...options, dialTimeoutMs })
+      const { keepLeaseAlive, renewLeaseOnce } = await import('./lease-keep-alive.js')
+      if (once) yield await renewLeaseOnce(calls, leaseId, options)
+      else yield* keepLeaseAlive(calls, leaseId, { ...options, dialTimeoutMs })
     },
     async *snapshot(options) {
-      const { snapshotPieces } = await import('./server-stream.js')
-      yield* snapshotPieces(calls, endpointCount, options)
+      const { streamSnapshot } = await import('./server-stream.js')
+      yield* streamSnapshot(calls, endpointCount, options)
     },
     clock: calls.clock,
     get lastConnectError() {
@@ -123,7 +125,7 @@ function newConnection(
 }
 
 /** A watch whose code is loaded when it is first iterated. */
-function lateWatch(load: () => Promise<Watch>): Watch {
+function lazyWatch(load: () => Promise<Watch>): Watch {
   let loading: Promise<Watch> | undefined
   const watch = () => {
     loading ??= load()
@@ -142,20 +144,25 @@ function lateWatch(load: () => Promise<Watch>): Watch {
  * message in etcd3's shape (64-bit numbers as decimal strings, Buffers); we encode, send and
  * decode. etcd3's own transport is never loaded.
  */
-function newCallable(calls: Calls): ICallable<never> {
+function createCallable(calls: Calls): ICallable<never> {
   let codecs: typeof Codecs | undefined
   return {
     async exec<T>(service: string, method: string, message: unknown, options?: object): Promise<T> {
       codecs ??= await import('./codecs.js')
       const { request, response, effect, enums } = codecs.methodCodec(service, method)
-      const numbers = enums ? codecs.withEnumNumbers(message, enums) : message
-      const bytes = request.encode(request.fromPartial(numbers ?? {})).finish()
+      const normalized = enums ? codecs.withEnumNumbers(message, enums) : message
+      const bytes = request.encode(request.fromPartial(normalized ?? {})).finish()
       // Callers know these options; etcd3's declarations name another library's.
       const callOptions = options as CallOptions | undefined
-      const known = effect === 'write' && callOptions?.isRepeatable ? 'repeatable' : effect
-      const answer = await calls.unary(methodPath(service, method), bytes, known, callOptions)
+      const actualEffect = effect === 'write' && callOptions?.isRepeatable ? 'repeatable' : effect
+      const responseBytes = await calls.unary(
+        methodPath(service, method),
+        bytes,
+        actualEffect,
+        callOptions,
+      )
       // The codec was chosen by the method, whose type says what it answers.
-      return response.decode(answer) as T
+      return response.decode(responseBytes) as T
     },
     withConnection() {
       throw new Error('streams are opened by watch(), keepAlive() and snapshot() of the connection')

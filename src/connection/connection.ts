@@ -11,7 +11,7 @@ import type {
   WatchCreateRequest,
   WatchResponse,
 } from '../protocol/etcd/gen/rpc.js'
-import type { Change } from '../protocol/etcd/pair.js'
+import type { Change } from '../protocol/etcd/key-value-view.js'
 import type { Channel, TlsOptions } from '../protocol/grpc/client/channel.js'
 import type { CallOptions, SharedLogin } from './calls.js'
 import type { ChangeStream, ChangeStreamOptions } from './change-stream.js'
@@ -23,7 +23,7 @@ import type {
   MaintenanceClient,
 } from './codecs.js'
 import type { Guard, GuardRules } from './guard.js'
-import type { LeaseLife } from './lease-life.js'
+import type { LeaseExpiry } from './lease-expiry.js'
 import type { PastOptions, PastSpan } from './past-events.js'
 import type { StreamedOptions } from './server-stream.js'
 import type { Environment } from './system-authorities.js'
@@ -71,7 +71,7 @@ export interface TlsSettings {
   serverName?: string | undefined
 }
 
-export interface ConnectParts {
+export interface ConnectDeps {
   clock: Clock
   random: Random
   /** Variables may name the machine's authorities: SSL_CERT_FILE, SSL_CERT_DIR. */
@@ -81,9 +81,9 @@ export interface ConnectParts {
   /** The same for all connections to a cluster as one user, which then log in once. */
   sharedLogin?: SharedLogin | undefined
   /** For programs that outlive a certificate: see tls.ts. */
-  renewingTls?: (tls: TlsSettings, first: TlsOptions) => () => TlsOptions
+  createTlsReloader?: (tls: TlsSettings, first: TlsOptions) => () => TlsOptions
   /** Stands between the connection and its channel, to see what is sent. */
-  through?: ((channel: Channel) => Channel) | undefined
+  wrapChannel?: ((channel: Channel) => Channel) | undefined
   /** Aborts every call and stream of the connection. */
   signal?: AbortSignal | undefined
 }
@@ -171,5 +171,5 @@ export interface KeepAliveOptions {
    */
   ttlSeconds?: number | undefined
   /** The same from whoever made the lease. It goes on with each renewal. */
-  life?: LeaseLife | undefined
+  life?: LeaseExpiry | undefined
 }

@@ -12,7 +12,7 @@ import type { Address } from '../protocol/grpc/client/channel.js'
 import type { TlsSettings } from './connection.js'
 import { ConnectionError } from './errors.js'
 
-export interface Endpoints {
+export interface ParsedEndpoints {
   readonly addresses: readonly Address[]
   readonly secure: boolean
   /** Why each of the other endpoints leads nowhere. */
@@ -20,7 +20,7 @@ export interface Endpoints {
 }
 
 /** Throws a ConnectionError when the list is empty. */
-export function parseEndpoints(texts: readonly string[], tls: TlsSettings): Endpoints {
+export function parseEndpoints(texts: readonly string[], tls: TlsSettings): ParsedEndpoints {
   const [first, ...others] = texts.map((text) => parseEndpoint(text.trim()))
   if (first === undefined) throw new ConnectionError('etcdclient: no available endpoints')
   const addresses: Address[] = []
@@ -42,7 +42,7 @@ export function isTlsSet(tls: TlsSettings): boolean {
   )
 }
 
-interface Parsed {
+interface ParsedEndpoint {
   /** A text says why there is no address. */
   target: Address | string
   /** undefined: the TLS settings decide. */
@@ -52,14 +52,14 @@ interface Parsed {
 /** In any case of letters; the flag `i` would take a millisecond of every command to set up. */
 const schemeAndRest = /^([Uu][Nn][Ii][Xx][Ss]?(?=:)|[A-Za-z][A-Za-z0-9+.-]*(?=:\/\/))?:?(.*)$/s
 
-function parseEndpoint(text: string): Parsed {
+function parseEndpoint(text: string): ParsedEndpoint {
   const [, scheme = '', rest = ''] = schemeAndRest.exec(text) ?? []
   switch (scheme.toLowerCase()) {
     case '':
-      return { target: hostAndPort(text, text), secure: undefined }
+      return { target: parseHostPort(text, text), secure: undefined }
     case 'http':
     case 'https':
-      return { target: hostAndPort(authority(rest), text), secure: scheme.length === 5 }
+      return { target: parseHostPort(authority(rest), text), secure: scheme.length === 5 }
     case 'unix':
     case 'unixs': {
       const path = rest.replace(/^\/\//, '')
@@ -77,7 +77,7 @@ function authority(rest: string): string {
   return host.slice(host.lastIndexOf('@') + 1)
 }
 
-function hostAndPort(text: string, endpoint: string): Address | string {
+function parseHostPort(text: string, endpoint: string): Address | string {
   const match = /^(?:\[([^\]]*)\]|([^:]*)):([0-9]+)$/.exec(text)
   if (match === null) {
     const hasPort = /:[^:\]]+$/.test(text)

@@ -4,7 +4,7 @@
 import type { WatchResponse } from '../protocol/etcd/gen/rpc.js'
 import { EtcdError, etcdErrorCode } from '../protocol/etcd/rpc-errors.js'
 import { RpcError, Status } from '../protocol/grpc/status.js'
-import type { Seen } from './diagnosis/diagnosis.js'
+import type { Observation } from './diagnosis/diagnosis.js'
 
 /** `notConnected`: no endpoints, bad TLS files, or the login was refused. */
 export type ConnectionErrorCode = 'notConnected' | 'connectionLost' | 'closed'
@@ -38,7 +38,7 @@ export class ContextError extends Error {
 }
 
 /** What a server said in words that etcd has no name for, or a proxy before it. */
-export const serversWords = (error: unknown): string | undefined =>
+export const serverMessageOf = (error: unknown): string | undefined =>
   error instanceof RpcError ? error.details : undefined
 
 /** What a watch is to begin with was compacted. */
@@ -55,11 +55,11 @@ export class CompactedError extends EtcdError {
 /** What is wrong with a file of --cert, --key or --cacert. */
 export class FileError extends Error {
   override readonly name = 'FileError'
-  readonly seen: Seen
+  readonly observation: Observation
 
-  constructor(seen: Seen, cause?: unknown) {
-    super(`${seen.sign}: ${seen.facts.file}`, cause === undefined ? {} : { cause })
-    this.seen = seen
+  constructor(observation: Observation, cause?: unknown) {
+    super(`${observation.symptom}: ${observation.facts.file}`, cause === undefined ? {} : { cause })
+    this.observation = observation
   }
 }
 
@@ -77,32 +77,32 @@ export interface FailedCall {
 const failedCalls = new WeakMap<Error, FailedCall>()
 
 /** The same error; callOf() knows from now on what it was the answer to. */
-export function answerTo(call: FailedCall, error: unknown): unknown {
+export function withFailedCall(call: FailedCall, error: unknown): unknown {
   if (error instanceof Error) failedCalls.set(error, call)
   return error
 }
 
-export const callOf = (error: Error): FailedCall | undefined => failedCalls.get(error)
+export const failedCallOf = (error: Error): FailedCall | undefined => failedCalls.get(error)
 
 /** What of the caller's own doing may have ended the call. */
-interface CallEnd {
+interface CallState {
   aborted: boolean
   /** Why no endpoint could be reached. */
   lastConnectError: Error | undefined
 }
 
 /** The error to show for `error`, as a Go client would name it. */
-export function callError(error: unknown, end: CallEnd): unknown {
+export function convertCallError(error: unknown, state: CallState): unknown {
   if (!(error instanceof RpcError)) return error
   // Two texts are not known to Go's client, which therefore prints them in the long form.
   const code = etcdErrorCode(error.details)
   if (code !== undefined && !unknownToGo.has(code)) return new EtcdError(code, { cause: error })
-  if (error.code === Status.canceled && end.aborted) {
+  if (error.code === Status.canceled && state.aborted) {
     return new ContextError('canceled', { cause: error })
   }
-  if (isOutOfTime(error) || isHopeless(error)) {
+  if (isDeadlineExceeded(error) || isPermanentDialFailure(error)) {
     return new ContextError('deadlineExceeded', {
-      cause: error.cause ?? end.lastConnectError ?? error,
+      cause: error.cause ?? state.lastConnectError ?? error,
     })
   }
   return error
@@ -114,31 +114,31 @@ const unknownToGo: ReadonlySet<string> = new Set(['permissionNotGiven', 'timeout
  * Ended before its time, because no endpoint will ever do. A server's refusal of the same code was
  * processed. It is called as if it had waited: scripts know that text.
  */
-const isHopeless = ({ code, unprocessed }: RpcError): boolean =>
+const isPermanentDialFailure = ({ code, unprocessed }: RpcError): boolean =>
   code === Status.failedPrecondition && unprocessed
 
 /** By whosever time limit. Servers up to etcd 3.4 say so with the code Unknown. */
-export const isOutOfTime = ({ code, details }: RpcError): boolean =>
+export const isDeadlineExceeded = ({ code, details }: RpcError): boolean =>
   code === Status.deadlineExceeded || details === 'context deadline exceeded'
 
-export function isTokenRefused(error: unknown): boolean {
+export function isTokenRejected(error: unknown): boolean {
   if (!(error instanceof RpcError)) return false
   const { details } = error
-  return details === plainRefusal || tokenRefusals.has(etcdErrorCode(details) ?? '')
+  return details === legacyInvalidTokenText || tokenErrorCodes.has(etcdErrorCode(details) ?? '')
 }
 
 /** Whether users or roles were edited while the call was on its way. */
-export const isOldRevision = (error: unknown): boolean =>
+export const isAuthOldRevision = (error: unknown): boolean =>
   error instanceof RpcError && etcdErrorCode(error.details) === 'authOldRevision'
 
-const tokenRefusals: ReadonlySet<string> = new Set([
+const tokenErrorCodes: ReadonlySet<string> = new Set([
   'invalidAuthToken',
   'authOldRevision',
   'userEmpty',
 ])
 
 /** Snapshots and hashes of etcd 3.4 are refused in the words of its own inside. */
-const plainRefusal = 'auth: invalid auth token'
+const legacyInvalidTokenText = 'auth: invalid auth token'
 
 /** For an answer that is `canceled`. */
 export function cancelReason({ created, compact_revision, cancel_reason }: WatchResponse): string {

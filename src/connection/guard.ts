@@ -3,7 +3,7 @@
 // is deleted: not by a range that reaches them, not in a branch of a transaction, and not with the
 // lease that they hang on.
 import * as rpc from '../protocol/etcd/gen/rpc.js'
-import type { Calls, Effect } from './calls.js'
+import type { CallEffect, Calls } from './calls.js'
 import { type KeyRange, openEnd } from './key-range.js'
 
 export interface GuardRules {
@@ -38,16 +38,23 @@ export interface Guard {
   refusal(deleted?: KeyRange): GuardError | undefined
 }
 
-export function newGuard({ context, change, isReadOnly, protected: all }: GuardRules): Guard {
+export function createGuard({
+  context,
+  change,
+  isReadOnly,
+  protected: protectedKeys,
+}: GuardRules): Guard {
   return {
     refusal(deleted) {
       if (isReadOnly) {
         const problem = `the context ${context} is read-only: nothing was written`
         return new GuardError(problem, `\`${change} --read-only=false\` allows writes`)
       }
-      const hit = deleted && all.find(({ ranges }) => ranges.some((one) => overlap(one, deleted)))
-      if (hit === undefined) return undefined
-      const problem = `the context ${context} protects ${hit.prefix} from deletion`
+      const match =
+        deleted &&
+        protectedKeys.find(({ ranges }) => ranges.some((range) => rangesOverlap(range, deleted)))
+      if (match === undefined) return undefined
+      const problem = `the context ${context} protects ${match.prefix} from deletion`
       return new GuardError(
         `${problem}: nothing was deleted`,
         `\`${change} --protect=\` lifts the protection`,
@@ -57,8 +64,8 @@ export function newGuard({ context, change, isReadOnly, protected: all }: GuardR
 }
 
 /** Whether two ranges have room for a common key. */
-export const overlap = (one: KeyRange, other: KeyRange): boolean =>
-  isBeforeEnd(one.key, other) && isBeforeEnd(other.key, one)
+export const rangesOverlap = (first: KeyRange, second: KeyRange): boolean =>
+  isBeforeEnd(first.key, second) && isBeforeEnd(second.key, first)
 
 function isBeforeEnd(key: Buffer, { key: start, range_end: end }: KeyRange): boolean {
   if (end.length === 0) return key.compare(start) <= 0
@@ -66,58 +73,58 @@ function isBeforeEnd(key: Buffer, { key: start, range_end: end }: KeyRange): boo
 }
 
 /** Streams that only read. */
-const readingStreams: ReadonlySet<string> = new Set([
+const readOnlyStreams: ReadonlySet<string> = new Set([
   '/etcdserverpb.KV/RangeStream',
   '/etcdserverpb.Maintenance/Snapshot',
   '/etcdserverpb.Watch/Watch',
 ])
 
 /** The same calls; what the guard refuses fails before anything is sent. */
-export function guarded(calls: Calls, guard: Guard): Calls {
+export function withGuard(calls: Calls, guard: Guard): Calls {
   return {
     async unary(path, request, effect, options) {
-      const refusal = await refusalOf({ path, request, effect }, guard, (id) =>
-        keysOf(id, (method, message) => calls.unary(method, message, 'read', options)),
+      const rejection = await checkRequest({ path, request, effect }, guard, (id) =>
+        fetchLeaseKeys(id, (method, message) => calls.unary(method, message, 'read', options)),
       )
-      if (refusal !== undefined) throw refusal
+      if (rejection !== undefined) throw rejection
       return calls.unary(path, request, effect, options)
     },
     stream(path, options) {
-      const refusal = readingStreams.has(path) ? undefined : guard.refusal()
-      if (refusal !== undefined) throw refusal
+      const rejection = readOnlyStreams.has(path) ? undefined : guard.refusal()
+      if (rejection !== undefined) throw rejection
       return calls.stream(path, options)
     },
     login: () => calls.login(),
     renewToken: (error) => calls.renewToken(error),
     switchAddress: () => calls.switchAddress(),
-    named: (error, options) => calls.named(error, options),
-    signal: (own) => calls.signal(own),
+    convertError: (error, options) => calls.convertError(error, options),
+    signal: (callerSignal) => calls.signal(callerSignal),
     close: () => calls.close(),
     clock: calls.clock,
     random: calls.random,
   }
 }
 
-async function refusalOf(
-  { path, request: sent, effect }: { path: string; request: Uint8Array; effect: Effect },
+async function checkRequest(
+  { path, request: bytes, effect }: { path: string; request: Uint8Array; effect: CallEffect },
   guard: Guard,
   keysOfLease: (id: string) => Promise<readonly Buffer[]>,
 ): Promise<GuardError | undefined> {
   if (effect === 'read') return undefined
   // Fields of bytes are what the whole is, and keys are buffers.
-  const request = Buffer.from(sent.buffer, sent.byteOffset, sent.length)
+  const request = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
   switch (path) {
     case '/etcdserverpb.KV/Txn': {
       const { success, failure } = rpc.TxnRequest.decode(request)
-      return firstRefusal([...success, ...failure], guard)
+      return checkOperations([...success, ...failure], guard)
     }
     case '/etcdserverpb.KV/DeleteRange':
       return guard.refusal(rpc.DeleteRangeRequest.decode(request))
     case '/etcdserverpb.Lease/LeaseRevoke': {
-      const refusal = guard.refusal()
-      if (refusal !== undefined || guard.refusal(everything) === undefined) return refusal
+      const rejection = guard.refusal()
+      if (rejection !== undefined || guard.refusal(allKeys) === undefined) return rejection
       const keys = await keysOfLease(rpc.LeaseRevokeRequest.decode(request).ID)
-      return first(keys, (key) => guard.refusal({ key, range_end: Buffer.alloc(0) }))
+      return firstRejection(keys, (key) => guard.refusal({ key, range_end: Buffer.alloc(0) }))
     }
     case '/etcdserverpb.Maintenance/Alarm':
       if (rpc.AlarmRequest.decode(request).action === rpc.AlarmRequest_AlarmAction.GET)
@@ -131,27 +138,36 @@ async function refusalOf(
   return guard.refusal()
 }
 
-const everything: KeyRange = { key: openEnd, range_end: openEnd }
+const allKeys: KeyRange = { key: openEnd, range_end: openEnd }
 
 /** A transaction that only reads is no write. */
-const firstRefusal = (operations: readonly rpc.RequestOp[], guard: Guard): GuardError | undefined =>
-  first(operations, ({ request_put: put, request_delete_range: deleted, request_txn: txn }) => {
-    if (txn !== undefined) return firstRefusal([...txn.success, ...txn.failure], guard)
-    return put === undefined && deleted === undefined ? undefined : guard.refusal(deleted)
-  })
+const checkOperations = (
+  operations: readonly rpc.RequestOp[],
+  guard: Guard,
+): GuardError | undefined =>
+  firstRejection(
+    operations,
+    ({ request_put: put, request_delete_range: deleted, request_txn: txn }) => {
+      if (txn !== undefined) return checkOperations([...txn.success, ...txn.failure], guard)
+      return put === undefined && deleted === undefined ? undefined : guard.refusal(deleted)
+    },
+  )
 
-function first<T>(items: readonly T[], refusal: (item: T) => GuardError | undefined) {
+function firstRejection<T>(items: readonly T[], check: (item: T) => GuardError | undefined) {
   for (const item of items) {
-    const found = refusal(item)
-    if (found !== undefined) return found
+    const rejection = check(item)
+    if (rejection !== undefined) return rejection
   }
   return undefined
 }
 
 /** They go with their lease. */
-async function keysOf(id: string, ask: (path: string, request: Uint8Array) => Promise<Buffer>) {
+async function fetchLeaseKeys(
+  id: string,
+  send: (path: string, request: Uint8Array) => Promise<Buffer>,
+) {
   const request = rpc.LeaseTimeToLiveRequest.encode({ ID: id, keys: true }).finish()
   return rpc.LeaseTimeToLiveResponse.decode(
-    await ask('/etcdserverpb.Lease/LeaseTimeToLive', request),
+    await send('/etcdserverpb.Lease/LeaseTimeToLive', request),
   ).keys
 }

@@ -27,9 +27,9 @@ import {
   WatchRequest,
   type WatchResponse,
 } from '../protocol/etcd/gen/rpc.js'
-import type { Change } from '../protocol/etcd/pair.js'
+import type { Change } from '../protocol/etcd/key-value-view.js'
 import { EtcdError, etcdErrorCode } from '../protocol/etcd/rpc-errors.js'
-import { type WatchAnswer, watchAnswer } from '../protocol/etcd/watch-answer.js'
+import { type ParsedWatchResponse, parseWatchResponse } from '../protocol/etcd/watch-response.js'
 import type { ClientStream } from '../protocol/grpc/client/channel.js'
 import { RpcError, Status } from '../protocol/grpc/status.js'
 import type { Calls } from './calls.js'
@@ -55,40 +55,40 @@ export interface PastOptions {
 }
 
 /** How long the server is silent before it is asked. etcd lets watches catch up every 100 ms. */
-const silenceMs = 50
+const idleMs = 50
 
 /** Before another stream when one broke. */
-const pauseMs = 100
+const retryDelayMs = 100
 
 /** Of an answer that is no fragment. A deletion of a million keys has less. */
-const answerBytesMax = 64 * 1024 * 1024
+const maxResponseBytes = 64 * 1024 * 1024
 
 /** Events of other watches, with none of this one between them, after which there is none left. */
-const roundsMin = 3
+const requiredProbeEvents = 3
 
 /** Who may not read the whole store cannot have the other watches; so much silence has to do. */
-const refusalsMin = 10
+const maxRejectedProbes = 10
 
 /** Throws CompactedError when events of the span are gone. */
 export async function* pastEvents(
   calls: Calls,
   span: PastSpan,
-  { deadlineMs = Number.POSITIVE_INFINITY, signal: own }: PastOptions = {},
+  { deadlineMs = Number.POSITIVE_INFINITY, signal: callerSignal }: PastOptions = {},
 ): AsyncGenerator<readonly Change[], void, undefined> {
   const { clock } = calls
-  const signal = calls.signal(own)
-  const past = new Past(span)
-  let heardAt = clock.now()
-  const check = (cause?: unknown): void => {
+  const signal = calls.signal(callerSignal)
+  const tracker = new SpanTracker(span)
+  let lastResponseAt = clock.now()
+  const throwIfEnded = (cause?: unknown): void => {
     if (signal.aborted) throw new ContextError('canceled', { cause })
-    const isLate = clock.now() - heardAt > deadlineMs
-    if (isLate) throw new ContextError('deadlineExceeded', { cause })
+    const isTimedOut = clock.now() - lastResponseAt > deadlineMs
+    if (isTimedOut) throw new ContextError('deadlineExceeded', { cause })
   }
   let fragment = false
-  while (!past.isOver) {
-    const limit = fragment ? {} : { receiveMaxBytes: answerBytesMax }
-    const watching = { signal, needsLeader: true, ...limit }
-    const stream = calls.stream('/etcdserverpb.Watch/Watch', watching)
+  while (!tracker.isDone) {
+    const limit = fragment ? {} : { receiveMaxBytes: maxResponseBytes }
+    const streamOptions = { signal, needsLeader: true, ...limit }
+    const stream = calls.stream('/etcdserverpb.Watch/Watch', streamOptions)
     const messages = stream[Symbol.asyncIterator]()
     const next = (): Promise<IteratorResult<Buffer>> => {
       const message = messages.next()
@@ -96,21 +96,23 @@ export async function* pastEvents(
       return message
     }
     try {
-      past.begin(stream, { fragment })
-      for (let coming = next(); !past.isOver; ) {
-        const got = await within(clock, coming, silenceMs)
-        if (got?.done) break
-        if (got === undefined) {
-          check()
+      tracker.start(stream, { fragment })
+      for (let pending = next(); !tracker.isDone; ) {
+        const received = await withTimeout(clock, pending, idleMs)
+        if (received?.done) break
+        if (received === undefined) {
+          throwIfEnded()
           if (span.isLastKnown === true) continue
-          past.ask(stream, { isProgressInOrder: await isProgressInOrder(calls, deadlineMs) })
+          tracker.checkForEnd(stream, {
+            isProgressInOrder: await isProgressInOrder(calls, deadlineMs),
+          })
           continue
         }
-        const changes = past.take(watchAnswer(got.value), stream)
+        const changes = tracker.handleResponse(parseWatchResponse(received.value), stream)
         if (changes.length > 0) yield changes
-        heardAt = clock.now() // The reader's time is not the server's.
+        lastResponseAt = clock.now() // The reader's time is not the server's.
         // Not before: the next answer may be as large, and is on its way without being asked for.
-        coming = next()
+        pending = next()
       }
     } catch (error) {
       const isTooLarge = error instanceof RpcError && error.code === Status.resourceExhausted
@@ -118,18 +120,19 @@ export async function* pastEvents(
         fragment = true
         continue
       }
-      if (!(error instanceof RpcError) || !resumable.has(error.code)) throw calls.named(error)
-      check(error)
+      if (!(error instanceof RpcError) || !resumableCodes.has(error.code))
+        throw calls.convertError(error)
+      throwIfEnded(error)
       calls.switchAddress()
     } finally {
       stream.cancel()
     }
-    if (!past.isOver) await pause({ clock }, pauseMs, { signal })
+    if (!tracker.isDone) await pause({ clock }, retryDelayMs, { signal })
   }
 }
 
 /** How a stream ends when its connection or its server goes away. */
-const resumable: ReadonlySet<number> = new Set([
+const resumableCodes: ReadonlySet<number> = new Set([
   Status.unavailable,
   Status.internal,
   Status.canceled,
@@ -137,117 +140,118 @@ const resumable: ReadonlySet<number> = new Set([
 ])
 
 /** What has come, and whether that is all. */
-class Past {
-  isOver = false
+class SpanTracker {
+  isDone = false
   readonly #span: PastSpan
   /** The first revision that was not handed on as a whole, and how many of its events were. */
-  #next: number
-  #handedOn = 0
+  #nextRevision: number
+  #deliveredCount = 0
   /** Events that come a second time, on another stream. */
-  #repeated = 0
+  #duplicateCount = 0
   /** Of the watch that this is about, on the current stream. */
   #watchId: string | undefined
   /** Whether the server is asked for progress; undefined: it was not asked for anything. */
-  #asksProgress: boolean | undefined
+  #usesProgress: boolean | undefined
   /** Another watch waits for its event. */
-  #isOtherWaiting = false
+  #isProbePending = false
   /** The last one that got it; more may come to it until it is gone. */
-  #otherId: string | undefined
+  #lastProbeId: string | undefined
   /** Other watches that got theirs, and those that were refused, since this one had an event. */
-  #rounds = 0
-  #refusals = 0
+  #probeEventCount = 0
+  #rejectedProbeCount = 0
 
   constructor(span: PastSpan) {
     this.#span = span
-    this.#next = span.from
+    this.#nextRevision = span.from
   }
 
-  begin(stream: ClientStream, { fragment }: { fragment: boolean }): void {
+  start(stream: ClientStream, { fragment }: { fragment: boolean }): void {
     this.#watchId = undefined
-    this.#isOtherWaiting = false
-    this.#otherId = undefined
-    this.#rounds = 0
-    this.#repeated = this.#handedOn
-    watch(stream, { ...this.#span.range, fragment }, this.#next)
+    this.#isProbePending = false
+    this.#lastProbeId = undefined
+    this.#probeEventCount = 0
+    this.#duplicateCount = this.#deliveredCount
+    startWatch(stream, { ...this.#span.range, fragment }, this.#nextRevision)
   }
 
   /** Is there anything left? To be called when nothing comes. */
-  ask(stream: ClientStream, { isProgressInOrder }: { isProgressInOrder: boolean }): void {
-    this.#asksProgress = isProgressInOrder
+  checkForEnd(stream: ClientStream, { isProgressInOrder }: { isProgressInOrder: boolean }): void {
+    this.#usesProgress = isProgressInOrder
     if (isProgressInOrder) send(stream, { progress_request: {} })
-    else if (!this.#isOtherWaiting) {
-      this.#isOtherWaiting = true
-      watch(stream, { key: openEnd, range_end: openEnd }, this.#span.to)
+    else if (!this.#isProbePending) {
+      this.#isProbePending = true
+      startWatch(stream, { key: openEnd, range_end: openEnd }, this.#span.to)
     }
   }
 
-  take({ rest, changes }: WatchAnswer, stream: ClientStream): Change[] {
+  handleResponse({ rest, changes }: ParsedWatchResponse, stream: ClientStream): Change[] {
     if (rest.created) this.#watchId ??= rest.watch_id
     if (rest.watch_id === this.#watchId) {
-      if (rest.canceled) throw refusal(rest)
-      if (changes.length > 0) return this.#events(changes, rest.fragment)
+      if (rest.canceled) throw cancellationError(rest)
+      if (changes.length > 0) return this.#acceptEvents(changes, rest.fragment)
     }
-    if (this.#asksProgress === true) {
-      this.isOver = !rest.created && Number(rest.header?.revision) >= this.#span.to
+    if (this.#usesProgress === true) {
+      this.isDone = !rest.created && Number(rest.header?.revision) >= this.#span.to
     } else if (rest.watch_id !== this.#watchId) {
-      this.#heardOther(rest, changes.length > 0, stream)
+      this.#handleProbeResponse(rest, changes.length > 0, stream)
     }
     return []
   }
 
   /** Those that are new and in the span. */
-  #events(changes: readonly Change[], isFragment: boolean): Change[] {
-    this.#rounds = 0
-    this.#refusals = 0
+  #acceptEvents(changes: readonly Change[], isFragment: boolean): Change[] {
+    this.#probeEventCount = 0
+    this.#rejectedProbeCount = 0
     const { to } = this.#span
-    const fresh: Change[] = []
+    const newChanges: Change[] = []
     for (const change of changes) {
       const { revision } = change
       if (revision > to) break
-      if (revision === this.#next && this.#repeated > 0) {
-        this.#repeated--
+      if (revision === this.#nextRevision && this.#duplicateCount > 0) {
+        this.#duplicateCount--
         continue
       }
-      if (revision !== this.#next) this.#handedOn = 0
-      this.#next = revision
-      this.#handedOn++
-      fresh.push(change)
+      if (revision !== this.#nextRevision) this.#deliveredCount = 0
+      this.#nextRevision = revision
+      this.#deliveredCount++
+      newChanges.push(change)
     }
     const last = changes.at(-1)?.revision ?? 0
     // All events of one revision come in one answer, which may be in fragments.
-    this.isOver = last > to || (last === to && !isFragment)
-    return fresh
+    this.isDone = last > to || (last === to && !isFragment)
+    return newChanges
   }
 
-  #heardOther(rest: WatchResponse, hasEvent: boolean, stream: ClientStream): void {
+  #handleProbeResponse(rest: WatchResponse, hasEvent: boolean, stream: ClientStream): void {
     if (rest.created && rest.canceled) {
-      this.#isOtherWaiting = false
-      this.#refusals++
-      this.isOver = this.#refusals >= refusalsMin
+      this.#isProbePending = false
+      this.#rejectedProbeCount++
+      this.isDone = this.#rejectedProbeCount >= maxRejectedProbes
       // Not sooner: an event at the last revision may still tell the end.
-      if (this.isOver && this.#span.needsEnd) throw new EtcdError('permissionDenied')
+      if (this.isDone && this.#span.needsEnd) throw new EtcdError('permissionDenied')
     }
-    if (!hasEvent || rest.watch_id === this.#otherId) return
-    this.#isOtherWaiting = false
-    this.#otherId = rest.watch_id
+    if (!hasEvent || rest.watch_id === this.#lastProbeId) return
+    this.#isProbePending = false
+    this.#lastProbeId = rest.watch_id
     send(stream, { cancel_request: { watch_id: rest.watch_id } })
-    this.#rounds++
-    this.isOver = this.#rounds >= roundsMin
-    if (!this.isOver) this.ask(stream, { isProgressInOrder: false })
+    this.#probeEventCount++
+    this.isDone = this.#probeEventCount >= requiredProbeEvents
+    if (!this.isDone) this.checkForEnd(stream, { isProgressInOrder: false })
   }
 }
 
-const watch = (stream: ClientStream, watched: DeepPartial<WatchCreateRequest>, from: number) =>
-  send(stream, { create_request: { ...watched, start_revision: String(from) } })
+const startWatch = (stream: ClientStream, request: DeepPartial<WatchCreateRequest>, from: number) =>
+  send(stream, { create_request: { ...request, start_revision: String(from) } })
 
 function send(stream: ClientStream, request: DeepPartial<WatchRequest>): void {
   // Not awaited: it resolves when there is room, and a failure shows in the answers.
   stream.write(WatchRequest.encode(WatchRequest.fromPartial(request)).finish()).catch(() => {})
 }
 
-function refusal(answer: WatchResponse): Error {
-  if (answer.compact_revision !== '0') return new CompactedError(Number(answer.compact_revision))
-  const reason = cancelReason(answer)
+function cancellationError(response: WatchResponse): Error {
+  if (response.compact_revision !== '0')
+    return new CompactedError(Number(response.compact_revision))
+  const reason = cancelReason(response)
   const code = etcdErrorCode(reason)
   return code === undefined ? new Error(reason) : new EtcdError(code)
 }
@@ -256,12 +260,12 @@ function refusal(answer: WatchResponse): Error {
 async function isProgressInOrder(calls: Calls, deadlineMs: number): Promise<boolean> {
   const options = Number.isFinite(deadlineMs) ? { deadlineMs } : {}
   const path = '/etcdserverpb.Maintenance/Status'
-  const answer = await calls.unary(path, Buffer.alloc(0), 'read', options).catch(() => undefined)
-  return answersInOrder(answer === undefined ? '' : StatusResponse.decode(answer).version)
+  const response = await calls.unary(path, Buffer.alloc(0), 'read', options).catch(() => undefined)
+  return hasOrderedProgress(response === undefined ? '' : StatusResponse.decode(response).version)
 }
 
 /** Whether a server of this version says how far a watch is behind all events up to there. */
-export function answersInOrder(version: string): boolean {
+export function hasOrderedProgress(version: string): boolean {
   const [major = 0, minor = 0, patch = 0] = version
     .split('.')
     .map((part) => Number.parseInt(part, 10))
@@ -270,13 +274,17 @@ export function answersInOrder(version: string): boolean {
 }
 
 /** What comes in that time; undefined: nothing does. */
-async function within<T>(clock: Clock, coming: Promise<T>, ms: number): Promise<T | undefined> {
+async function withTimeout<T>(
+  clock: Clock,
+  pending: Promise<T>,
+  ms: number,
+): Promise<T | undefined> {
   let timer: Timer | undefined
-  const silence = new Promise<undefined>((resolve) => {
+  const timeout = new Promise<undefined>((resolve) => {
     timer = clock.after(ms, () => resolve(undefined))
   })
   try {
-    return await Promise.race([coming, silence])
+    return await Promise.race([pending, timeout])
   } finally {
     timer?.cancel()
   }

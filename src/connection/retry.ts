@@ -14,18 +14,18 @@ import type { Clock } from '../platform/clock.js'
 import type { Random } from '../platform/random.js'
 import { EtcdError, etcdErrorCode } from '../protocol/etcd/rpc-errors.js'
 import { RpcError, Status } from '../protocol/grpc/status.js'
-import { ContextError, isOutOfTime } from './errors.js'
+import { ContextError, isDeadlineExceeded } from './errors.js'
 
 /** Attempts of one call, the first included. With the pauses: 2.5 s for one endpoint. */
-const attemptsMax = 100
+const maxAttempts = 100
 
 /** Between attempts, give or take a tenth, so that clients do not come back in step. */
-const pauseMs = 25
+const retryDelayMs = 25
 
 /** A cluster elects a leader within seconds, or has to wait for a person. */
-const leaderPauseMsMax = 400
+const maxLeaderBackoffMs = 400
 
-interface RetryParts {
+interface RetryDeps {
   clock: Clock
   random: Random
   endpointCount: number
@@ -45,21 +45,21 @@ interface RetryOptions {
    */
   signal?(): AbortSignal
   /** Called after a failure; true: the reason is gone (a new token), the call may be repeated. */
-  repair?(error: unknown): Promise<boolean>
+  recover?(error: unknown): Promise<boolean>
 }
 
 export async function withRetry<T>(
   call: () => Promise<T>,
-  parts: RetryParts,
+  deps: RetryDeps,
   options: RetryOptions,
 ): Promise<T> {
-  const { clock, random, endpointCount } = parts
+  const { clock, random, endpointCount } = deps
   const { deadline, isRepeatable, needsLeader } = options
-  const isOver = () => deadline !== undefined && clock.now() >= deadline
+  const isPastDeadline = () => deadline !== undefined && clock.now() >= deadline
   // With several endpoints most of a round goes without pause: another one may answer at once.
-  const round = Math.floor(endpointCount / 2) + 1
-  let leaderPauseMs = pauseMs
-  let last: unknown
+  const attemptsPerDelay = Math.floor(endpointCount / 2) + 1
+  let leaderBackoffMs = retryDelayMs
+  let previousError: unknown
   for (let attempt = 1; ; ) {
     try {
       return await call()
@@ -68,22 +68,22 @@ export async function withRetry<T>(
       if (signal?.aborted) throw error
       let waitMs = 0
       if (needsLeader && isLeaderless(error)) {
-        parts.switchAddress()
-        waitMs = leaderPauseMs
-        leaderPauseMs = Math.min(leaderPauseMs * 2, leaderPauseMsMax)
+        deps.switchAddress()
+        waitMs = leaderBackoffMs
+        leaderBackoffMs = Math.min(leaderBackoffMs * 2, maxLeaderBackoffMs)
       } else {
-        if (!(await options.repair?.(error))) {
-          if (!mayRepeat(error, isRepeatable, endpointCount)) throw error
-          if (isServersWord(error)) parts.switchAddress()
+        if (!(await options.recover?.(error))) {
+          if (!isRetryable(error, isRepeatable, endpointCount)) throw error
+          if (isEtcdServerError(error)) deps.switchAddress()
         }
-        if (attempt >= attemptsMax) throw error
-        if (attempt++ % round === 0) waitMs = pauseMs
+        if (attempt >= maxAttempts) throw error
+        if (attempt++ % attemptsPerDelay === 0) waitMs = retryDelayMs
       }
-      if (waitMs > 0 && !isOver()) {
-        await pause(parts, jittered(waitMs, random), { deadline, signal })
+      if (waitMs > 0 && !isPastDeadline()) {
+        await pause(deps, withJitter(waitMs, random), { deadline, signal })
       }
-      if (isOver()) throw outOfTime(error, last)
-      last = error
+      if (isPastDeadline()) throw deadlineError(error, previousError)
+      previousError = error
     }
   }
 }
@@ -92,16 +92,16 @@ const isLeaderless = (error: unknown): boolean =>
   error instanceof RpcError && etcdErrorCode(error.details) === 'noLeader'
 
 /** For a call that would have been sent again. The reason why is its cause, or was the last one. */
-function outOfTime(error: unknown, last: unknown): unknown {
-  if (error instanceof RpcError && isOutOfTime(error)) {
-    const isExplained = error.cause !== undefined || last === undefined
-    return isExplained ? error : new ContextError('deadlineExceeded', { cause: last })
+function deadlineError(error: unknown, previousError: unknown): unknown {
+  if (error instanceof RpcError && isDeadlineExceeded(error)) {
+    const isExplained = error.cause !== undefined || previousError === undefined
+    return isExplained ? error : new ContextError('deadlineExceeded', { cause: previousError })
   }
   const cause = isLeaderless(error) ? new EtcdError('noLeader', { cause: error }) : error
   return new ContextError('deadlineExceeded', { cause })
 }
 
-function mayRepeat(error: unknown, isRepeatable: boolean, endpointCount: number): boolean {
+function isRetryable(error: unknown, isRepeatable: boolean, endpointCount: number): boolean {
   if (!(error instanceof RpcError)) return false
   // Not every call that nobody saw has a chance: a request over the size limit stays over it.
   if (error.unprocessed && error.code === Status.unavailable) return true
@@ -109,20 +109,20 @@ function mayRepeat(error: unknown, isRepeatable: boolean, endpointCount: number)
   const reason = etcdErrorCode(error.details)
   if (reason === 'notSupportedForLearner' || reason === 'diskFull') return endpointCount > 1
   // The server has time limits of its own; what is left of the caller's is for another attempt.
-  return isRepeatable && (error.code === Status.unavailable || isOutOfTime(error))
+  return isRepeatable && (error.code === Status.unavailable || isDeadlineExceeded(error))
 }
 
 /** Whether a server said so itself, not the transport on the way to it. */
-const isServersWord = (error: unknown): boolean =>
+const isEtcdServerError = (error: unknown): boolean =>
   error instanceof RpcError && etcdErrorCode(error.details) !== undefined
 
-export function jittered(ms: number, random: Random): number {
-  const tenths = 1000
-  return ms * (0.9 + (0.2 * random.below(tenths + 1)) / tenths)
+export function withJitter(ms: number, random: Random): number {
+  const steps = 1000
+  return ms * (0.9 + (0.2 * random.below(steps + 1)) / steps)
 }
 
 /** Timers hold 31 bits of milliseconds; who waits for longer is woken early. */
-const waitMsMax = 2 ** 30
+const maxWaitMs = 2 ** 30
 
 /** Waits, at most until the deadline. Throws a ContextError when the signal is aborted. */
 export function pause(
@@ -130,13 +130,13 @@ export function pause(
   ms: number,
   { deadline, signal }: { deadline?: number | undefined; signal?: AbortSignal | undefined } = {},
 ): Promise<void> {
-  const left = deadline === undefined ? ms : Math.min(ms, deadline - clock.now())
+  const delayMs = deadline === undefined ? ms : Math.min(ms, deadline - clock.now())
   return new Promise((resolve, reject) => {
     const abort = () => {
       timer.cancel()
       reject(new ContextError('canceled'))
     }
-    const timer = clock.after(Math.min(Math.max(left, 0), waitMsMax), () => {
+    const timer = clock.after(Math.min(Math.max(delayMs, 0), maxWaitMs), () => {
       signal?.removeEventListener('abort', abort)
       resolve()
     })

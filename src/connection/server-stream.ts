@@ -2,10 +2,10 @@
 // ranges for the price of one call.
 import * as rpc from '../protocol/etcd/gen/rpc.js'
 import { readVarint, varintEnd } from '../protocol/etcd/varint.js'
-import { type FieldSpan, fieldAt } from '../protocol/etcd/wire.js'
+import { type FieldSpan, locateField } from '../protocol/etcd/wire.js'
 import type { ClientStream } from '../protocol/grpc/client/channel.js'
 import type { CallOptions, Calls } from './calls.js'
-import { answerTo } from './errors.js'
+import { withFailedCall } from './errors.js'
 import { withRetry } from './retry.js'
 
 export interface StreamedOptions extends CallOptions {
@@ -24,13 +24,13 @@ async function* serverMessages(
 ): AsyncGenerator<Buffer, void, undefined> {
   const { clock, random, switchAddress } = calls
   const { deadlineMs, signal, isLent } = options
-  const spare: Buffer[] = []
+  const spareBuffers: Buffer[] = []
   const deadline = deadlineMs === undefined ? undefined : clock.now() + deadlineMs
   let stream: ClientStream | undefined
   const open = async () => {
     stream?.cancel()
-    const left = deadline === undefined ? {} : { deadlineMs: deadline - clock.now() }
-    const opened = calls.stream(path, { signal, spare, ...left })
+    const deadlineOption = deadline === undefined ? {} : { deadlineMs: deadline - clock.now() }
+    const opened = calls.stream(path, { signal, spare: spareBuffers, ...deadlineOption })
     stream = opened
     opened.write(request).catch(() => {})
     opened.end()
@@ -45,15 +45,15 @@ async function* serverMessages(
         isRepeatable: true,
         deadline,
         signal: () => calls.signal(signal),
-        repair: calls.renewToken,
+        recover: calls.renewToken,
       },
     )
     for (let next = first; !next.done; next = await messages.next()) {
       yield next.value
-      if (isLent) spare.push(next.value)
+      if (isLent) spareBuffers.push(next.value)
     }
   } catch (error) {
-    throw answerTo({ path, request }, calls.named(error, options))
+    throw withFailedCall({ path, request }, calls.convertError(error, options))
   } finally {
     stream?.cancel()
   }
@@ -63,7 +63,7 @@ async function* serverMessages(
  * One range in pieces, each an undecoded RangeResponse. Put together, field after field, they are
  * the answer that Range would have given: pairs in every piece, header and count in the last.
  */
-export async function* rangePieces(
+export async function* streamRange(
   calls: Calls,
   { range, endpointCount }: { range: rpc.DeepPartial<rpc.RangeRequest>; endpointCount: number },
   options?: CallOptions,
@@ -71,21 +71,21 @@ export async function* rangePieces(
   const request = rpc.RangeRequest.encode(rpc.RangeRequest.fromPartial(range)).finish()
   const call = { path: '/etcdserverpb.KV/RangeStream', request, endpointCount }
   for await (const message of serverMessages(calls, call, options)) {
-    yield onlyField(message)
+    yield unwrapRangeResponse(message)
   }
 }
 
 /** Content of RangeStreamResponse{1 range_response}: a tag, a length, and the rest. */
-function onlyField(message: Buffer): Buffer {
+function unwrapRangeResponse(message: Buffer): Buffer {
   if (message.length === 0) return message
-  const at = varintEnd(message, 1, message.length)
-  if (message[0] !== 0x0a || at < 0) {
+  const offset = varintEnd(message, 1, message.length)
+  if (message[0] !== 0x0a || offset < 0) {
     throw new RangeError('a piece of a range is no RangeStreamResponse')
   }
-  return message.subarray(at, at + readVarint(message, 1, at))
+  return message.subarray(offset, offset + readVarint(message, 1, offset))
 }
 
-export async function* snapshotPieces(
+export async function* streamSnapshot(
   calls: Calls,
   endpointCount: number,
   options?: StreamedOptions,
@@ -108,15 +108,15 @@ export async function manyRanges(
 ): Promise<Buffer[]> {
   const success = requests.map((request) => ({ request_range: request }))
   const bytes = rpc.TxnRequest.encode(rpc.TxnRequest.fromPartial({ success })).finish()
-  const answer = await calls.unary('/etcdserverpb.KV/Txn', bytes, 'read', options)
+  const response = await calls.unary('/etcdserverpb.KV/Txn', bytes, 'read', options)
   const operation: FieldSpan = { tag: 0, from: 0, to: 0 }
   const range: FieldSpan = { tag: 0, from: 0, to: 0 }
   const ranges: Buffer[] = []
-  for (let at = 0; at < answer.length; at = operation.to) {
-    fieldAt(answer, at, answer.length, operation)
+  for (let offset = 0; offset < response.length; offset = operation.to) {
+    locateField(response, offset, response.length, operation)
     if (operation.tag !== tags.responses) continue
-    fieldAt(answer, operation.from, operation.to, range)
-    if (range.tag === tags.range) ranges.push(answer.subarray(range.from, range.to))
+    locateField(response, operation.from, operation.to, range)
+    if (range.tag === tags.range) ranges.push(response.subarray(range.from, range.to))
   }
   if (ranges.length === requests.length) return ranges
   throw new RangeError(`${ranges.length} answers to ${requests.length} ranges`)

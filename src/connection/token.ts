@@ -10,14 +10,14 @@ export interface User {
 }
 
 /** Sends the bytes of one call by path; the caller bounds it and names its errors. */
-export type Send = (path: string, request: Uint8Array) => Promise<Buffer>
+export type SendRequest = (path: string, request: Uint8Array) => Promise<Buffer>
 
 /** A token, or undefined where authentication is not enabled. */
-export async function authenticate(user: User, send: Send): Promise<string | undefined> {
+export async function authenticate(user: User, send: SendRequest): Promise<string | undefined> {
   const request = AuthenticateRequest.encode({ name: user.name, password: user.password }).finish()
   try {
-    const answer = await send('/etcdserverpb.Auth/Authenticate', request)
-    return AuthenticateResponse.decode(answer).token
+    const response = await send('/etcdserverpb.Auth/Authenticate', request)
+    return AuthenticateResponse.decode(response).token
   } catch (error) {
     const code = error instanceof RpcError ? etcdErrorCode(error.details) : undefined
     if (code === 'authNotEnabled') return undefined

@@ -19,30 +19,30 @@
 import type { Timer } from '../platform/clock.js'
 import { WatchRequest, WatchResponse } from '../protocol/etcd/gen/rpc.js'
 import { EtcdError, etcdErrorCode } from '../protocol/etcd/rpc-errors.js'
-import { lateWatchResponse } from '../protocol/etcd/watch-answer.js'
+import { decodeLazyWatchResponse } from '../protocol/etcd/watch-response.js'
 import type { ClientStream } from '../protocol/grpc/client/channel.js'
 import { RpcError, Status } from '../protocol/grpc/status.js'
 import type { Calls } from './calls.js'
 import type { Watch, WatchCreate, WatchOptions } from './connection.js'
-import { jittered, pause } from './retry.js'
+import { pause, withJitter } from './retry.js'
 
 const watchPath = '/etcdserverpb.Watch/Watch'
 
 /** Pauses between streams that break at once double up to this: a dead server is not hammered. */
-const pauseMsMax = 1000
-const pauseMsMin = 10
+const maxBackoffMs = 1000
+const minBackoffMs = 10
 
 /** How often a watch asks how far it is: a thirtieth of its age, within these limits. */
-const askMsMin = 1000
-const askMsMax = 60_000
+const minProgressIntervalMs = 1000
+const maxProgressIntervalMs = 60_000
 
 /** watch_id of an answer that is about no one watcher: a refused create, a requested progress. */
-const noWatcher = '-1'
+const noWatchId = '-1'
 
-export function newWatch(calls: Calls, create: WatchCreate, options: WatchOptions = {}): Watch {
+export function createWatch(calls: Calls, create: WatchCreate, options: WatchOptions = {}): Watch {
   const session = new WatchSession(calls, create, options)
   return {
-    [Symbol.asyncIterator]: () => session.answers(),
+    [Symbol.asyncIterator]: () => session.responses(),
     requestProgress: () => session.requestProgress(),
   }
 }
@@ -59,16 +59,16 @@ class WatchSession {
   /** The watcher's id on the current stream; undefined until the server has created it. */
   #watchId: string | undefined
   /** First revision that the consumer has not seen; 0: from now, and "now" is not settled yet. */
-  #next: bigint
+  #nextRevision: bigint
   /** The consumer has had its created answer; it gets no second one. */
-  #isAnnounced = false
+  #isCreatedDelivered = false
   /** A progress request that came while there was no watcher to ask for. */
-  #isProgressOwed = false
+  #isProgressDeferred = false
   /** Progress requests of the consumer that the stream has not answered. */
-  #questionCount = 0
+  #pendingProgressCount = 0
   /** What the last answer without a watcher said, and when. */
-  #said: { revision: bigint; at: number } | undefined
-  #pauseMs = pauseMsMin
+  #lastProgress: { revision: bigint; receivedAt: number } | undefined
+  #backoffMs = minBackoffMs
   readonly #startedMs: number
 
   constructor(
@@ -82,139 +82,148 @@ class WatchSession {
     this.#signal = calls.signal(signal)
     this.#waitsForLeader = waitsForLeader === true
     this.#onResume = onResume
-    this.#decode = decodesLate ? lateWatchResponse : (message) => WatchResponse.decode(message)
-    this.#next = BigInt(create.start_revision ?? '0')
+    this.#decode = decodesLate
+      ? decodeLazyWatchResponse
+      : (message) => WatchResponse.decode(message)
+    this.#nextRevision = BigInt(create.start_revision ?? '0')
   }
 
   async requestProgress(): Promise<void> {
     const stream = this.#watchId === undefined ? undefined : this.#stream
     try {
-      if (stream === undefined) this.#isProgressOwed = true
+      if (stream === undefined) this.#isProgressDeferred = true
       else {
-        this.#questionCount++
+        this.#pendingProgressCount++
         await stream.write(progressRequest)
       }
     } catch {
       // The stream broke: the one that takes its place asks.
-      this.#isProgressOwed = true
+      this.#isProgressDeferred = true
     }
   }
 
-  async *answers(): AsyncGenerator<WatchResponse, void, undefined> {
+  async *responses(): AsyncGenerator<WatchResponse, void, undefined> {
     while (!this.#signal.aborted) {
       try {
         // A watch that ended properly had its last answer; a stream that only ended is broken.
-        if (yield* this.#oneStream()) return
+        if (yield* this.#readStream()) return
       } catch (error) {
         if (this.#signal.aborted) return
         if (!(await this.#mayResume(error))) {
-          yield refusal(this.#calls.named(error, { signal: this.#signal }))
+          yield canceledResponse(this.#calls.convertError(error, { signal: this.#signal }))
           return
         }
       }
-      await this.#rest()
+      await this.#backOff()
     }
   }
 
   /** Yields the answers of one stream; returns true after the watch's last answer. */
-  async *#oneStream(): AsyncGenerator<WatchResponse, boolean, undefined> {
+  async *#readStream(): AsyncGenerator<WatchResponse, boolean, undefined> {
     const stream = this.#calls.stream(watchPath, { signal: this.#signal, needsLeader: true })
     this.#stream = stream
     this.#watchId = undefined
-    this.#questionCount = 0
-    this.#said = undefined
+    this.#pendingProgressCount = 0
+    this.#lastProgress = undefined
     const fragments: WatchResponse[] = []
-    const asking = this.#askAgain(stream)
+    const progressTimer = this.#scheduleProgressRequests(stream)
     try {
-      const create = { ...this.#create, start_revision: this.#next.toString() }
+      const create = { ...this.#create, start_revision: this.#nextRevision.toString() }
       // Not awaited: it resolves when there is room, and a failure shows in the iteration.
-      stream.write(createBytes({ ...create, progress_notify: true })).catch(() => {})
+      stream.write(encodeCreateRequest({ ...create, progress_notify: true })).catch(() => {})
       for await (const bytes of stream) {
-        const piece = this.#decode(bytes)
-        fragments.push(piece)
-        if (piece.fragment) continue
-        const answer = joined(fragments.splice(0))
-        if (answer.created && answer.canceled && (await this.#renewedToken(answer))) return false
-        if (!this.#isOurs(answer)) continue
-        this.#advance(answer)
-        if (isProgress(answer) && !this.#isWanted(answer)) continue
-        if (!answer.created || answer.canceled) yield answer
-        else if (this.#take(answer)) yield answer
-        if (answer.canceled) return true
+        const fragment = this.#decode(bytes)
+        fragments.push(fragment)
+        if (fragment.fragment) continue
+        const response = joinFragments(fragments.splice(0))
+        if (response.created && response.canceled && (await this.#renewTokenIfRejected(response)))
+          return false
+        if (!this.#isForThisWatch(response)) continue
+        this.#advance(response)
+        if (isProgress(response) && !this.#isRequestedProgress(response)) continue
+        if (!response.created || response.canceled) yield response
+        else if (this.#handleCreated(response)) yield response
+        if (response.canceled) return true
       }
       return false
     } finally {
-      asking.cancel()
+      progressTimer.cancel()
       this.#stream = undefined
       stream.cancel()
     }
   }
 
   /** Notes the watcher's id; whether the consumer is to hear of it. */
-  #take(created: WatchResponse): boolean {
+  #handleCreated(created: WatchResponse): boolean {
     this.#watchId = created.watch_id
-    if (this.#isProgressOwed) {
-      this.#isProgressOwed = false
+    if (this.#isProgressDeferred) {
+      this.#isProgressDeferred = false
       void this.requestProgress()
     }
-    const isFirst = !this.#isAnnounced
-    if (!isFirst) this.#onResume?.(this.#next - 1n)
-    this.#isAnnounced = true
+    const isFirst = !this.#isCreatedDelivered
+    if (!isFirst) this.#onResume?.(this.#nextRevision - 1n)
+    this.#isCreatedDelivered = true
     return isFirst
   }
 
-  #isOurs(answer: WatchResponse): boolean {
-    return answer.created || answer.watch_id === this.#watchId || answer.watch_id === noWatcher
+  #isForThisWatch(response: WatchResponse): boolean {
+    return (
+      response.created || response.watch_id === this.#watchId || response.watch_id === noWatchId
+    )
   }
 
-  #askAgain(stream: ClientStream): Pick<Timer, 'cancel'> {
+  #scheduleProgressRequests(stream: ClientStream): Pick<Timer, 'cancel'> {
     const { clock } = this.#calls
     let timer: Timer | undefined
-    const wait = (): void => {
-      const partOfAge = (clock.now() - this.#startedMs) / 30
-      timer = clock.after(Math.min(askMsMax, Math.max(askMsMin, partOfAge)), () => {
-        stream.write(progressRequest).catch(() => {})
-        wait()
-      })
+    const schedule = (): void => {
+      const intervalMs = (clock.now() - this.#startedMs) / 30
+      timer = clock.after(
+        Math.min(maxProgressIntervalMs, Math.max(minProgressIntervalMs, intervalMs)),
+        () => {
+          stream.write(progressRequest).catch(() => {})
+          schedule()
+        },
+      )
     }
-    wait()
+    schedule()
     return { cancel: () => timer?.cancel() }
   }
 
   /** Whether the consumer asked for this progress answer. */
-  #isWanted({ watch_id }: WatchResponse): boolean {
-    if (watch_id !== noWatcher) return this.#create.progress_notify === true
-    if (this.#questionCount === 0) return false
-    this.#questionCount--
+  #isRequestedProgress({ watch_id }: WatchResponse): boolean {
+    if (watch_id !== noWatchId) return this.#create.progress_notify === true
+    if (this.#pendingProgressCount === 0) return false
+    this.#pendingProgressCount--
     return true
   }
 
-  #advance(answer: WatchResponse): void {
-    if (answer.canceled) return
+  #advance(response: WatchResponse): void {
+    if (response.canceled) return
     // The server was reached and serves: the next break is a new story.
-    this.#pauseMs = pauseMsMin
-    const last = answer.events.at(-1)?.kv
-    const revision = BigInt(answer.header?.revision ?? '0')
-    if (last !== undefined) this.#next = BigInt(last.mod_revision) + 1n
-    else if (answer.created) this.#next = this.#next === 0n ? revision + 1n : this.#next
-    else if (answer.watch_id !== noWatcher) this.#reach(revision)
+    this.#backoffMs = minBackoffMs
+    const last = response.events.at(-1)?.kv
+    const revision = BigInt(response.header?.revision ?? '0')
+    if (last !== undefined) this.#nextRevision = BigInt(last.mod_revision) + 1n
+    else if (response.created)
+      this.#nextRevision = this.#nextRevision === 0n ? revision + 1n : this.#nextRevision
+    else if (response.watch_id !== noWatchId) this.#advanceTo(revision)
     else {
-      const at = this.#calls.clock.now()
-      const said = this.#said
-      if (said !== undefined && at - said.at < askMsMin) return
-      if (said !== undefined) this.#reach(said.revision)
-      this.#said = { revision, at }
+      const receivedAt = this.#calls.clock.now()
+      const previous = this.#lastProgress
+      if (previous !== undefined && receivedAt - previous.receivedAt < minProgressIntervalMs) return
+      if (previous !== undefined) this.#advanceTo(previous.revision)
+      this.#lastProgress = { revision, receivedAt }
     }
   }
 
   /** Nothing up to this revision is missing. */
-  #reach(revision: bigint): void {
-    if (revision >= this.#next) this.#next = revision + 1n
+  #advanceTo(revision: bigint): void {
+    if (revision >= this.#nextRevision) this.#nextRevision = revision + 1n
   }
 
   /** A create that was refused for its token, which is a new one now. */
-  async #renewedToken(answer: WatchResponse): Promise<boolean> {
-    const [, details] = /^rpc error: code = \w+ desc = (.*)$/s.exec(answer.cancel_reason) ?? []
+  async #renewTokenIfRejected(response: WatchResponse): Promise<boolean> {
+    const [, details] = /^rpc error: code = \w+ desc = (.*)$/s.exec(response.cancel_reason) ?? []
     if (details === undefined) return false
     return this.#calls.renewToken(new RpcError(Status.unauthenticated, details))
   }
@@ -224,21 +233,21 @@ class WatchSession {
     const code = etcdErrorCode(error.details)
     if (code === 'noLeader' && !this.#waitsForLeader) return false
     if (code !== undefined) this.#calls.switchAddress()
-    if (resumable.has(error.code)) return true
+    if (resumableCodes.has(error.code)) return true
     return this.#calls.renewToken(error)
   }
 
-  async #rest(): Promise<void> {
+  async #backOff(): Promise<void> {
     const { clock, random } = this.#calls
-    const ms = jittered(this.#pauseMs, random)
-    this.#pauseMs = Math.min(this.#pauseMs * 2, pauseMsMax)
+    const ms = withJitter(this.#backoffMs, random)
+    this.#backoffMs = Math.min(this.#backoffMs * 2, maxBackoffMs)
     // Aborted meanwhile: the loop sees it.
     await pause({ clock }, ms, { signal: this.#signal }).catch(() => {})
   }
 }
 
 /** How a stream ends when its connection or its server goes away. */
-const resumable: ReadonlySet<number> = new Set([
+const resumableCodes: ReadonlySet<number> = new Set([
   Status.unavailable,
   Status.internal,
   Status.canceled,
@@ -250,19 +259,19 @@ const progressRequest = WatchRequest.encode({ progress_request: {} }).finish()
 const isProgress = ({ created, canceled, events }: WatchResponse): boolean =>
   !created && !canceled && events.length === 0
 
-const createBytes = (create: WatchCreate): Uint8Array =>
+const encodeCreateRequest = (create: WatchCreate): Uint8Array =>
   WatchRequest.encode(WatchRequest.fromPartial({ create_request: create })).finish()
 
 /** The one answer that the server cut into pieces. */
-function joined(pieces: readonly WatchResponse[]): WatchResponse {
-  const [first] = pieces
+function joinFragments(fragments: readonly WatchResponse[]): WatchResponse {
+  const [first] = fragments
   if (first === undefined) throw new Error('an answer has at least one piece')
-  if (pieces.length === 1) return first
-  return { ...first, fragment: false, events: pieces.flatMap(({ events }) => events) }
+  if (fragments.length === 1) return first
+  return { ...first, fragment: false, events: fragments.flatMap(({ events }) => events) }
 }
 
 /** A failure of the stream as the last answer of the watch. */
-function refusal(error: unknown): WatchResponse {
+function canceledResponse(error: unknown): WatchResponse {
   if (!(error instanceof RpcError || error instanceof EtcdError)) throw error
   return WatchResponse.fromPartial({ canceled: true, watch_id: '-1', cancel_reason: error.message })
 }

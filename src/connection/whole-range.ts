@@ -4,26 +4,26 @@
 // it comes in pages. A stream that breaks goes on behind the last key.
 
 import type { Clock } from '../platform/clock.js'
-import { Pair } from '../protocol/etcd/pair.js'
-import { type RangeRest, withoutPairs } from '../protocol/etcd/range-rest.js'
+import { KeyValueView } from '../protocol/etcd/key-value-view.js'
+import { type RangeSummary, summarizeRange } from '../protocol/etcd/range-summary.js'
 import { RpcError, Status } from '../protocol/grpc/status.js'
 import type { CallOptions } from './calls.js'
 import type { Connection } from './connection.js'
 import type { KeyRange } from './key-range.js'
 
-type Ranges = Pick<Connection, 'rangeRaw' | 'rangeStream'>
+type RangeConnection = Pick<Connection, 'rangeRaw' | 'rangeStream'>
 
 /** All calls must be of one revision: that is the business of the connection that is given. */
-export async function* wholeRange(
-  connection: Ranges,
+export async function* readWholeRange(
+  connection: RangeConnection,
   range: KeyRange,
   options: PagesOptions,
 ): AsyncGenerator<Pick<RangePage, 'message'>, void, undefined> {
   let isFirst = true
   for await (const page of rangePages(connection, range, options)) {
     yield page
-    if (isFirst && page.rest.more) {
-      const isDone = yield* streamed(connection, behind(range, page), options)
+    if (isFirst && page.metadata.more) {
+      const isDone = yield* streamRemainder(connection, rangeAfterPage(range, page), options)
       if (isDone) return
     }
     // Without streams the pages go on: each says how large the next one may be.
@@ -32,50 +32,56 @@ export async function* wholeRange(
 }
 
 /** Gives false if the server has no streams. */
-async function* streamed(
-  connection: Ranges,
+async function* streamRemainder(
+  connection: RangeConnection,
   range: KeyRange,
   options: PagesOptions,
 ): AsyncGenerator<Pick<RangePage, 'message'>, boolean, undefined> {
   const { keysOnly: keys_only, call } = options
-  for (let left = range; ; ) {
-    let last: Buffer | undefined
+  for (let remaining = range; ; ) {
+    let lastMessage: Buffer | undefined
     try {
-      for await (const message of connection.rangeStream({ ...left, keys_only }, call)) {
+      for await (const message of connection.rangeStream({ ...remaining, keys_only }, call)) {
         yield { message }
-        last = message
+        lastMessage = message
       }
       return true
     } catch (error) {
       if (error instanceof RpcError && error.code === Status.unimplemented) {
-        if (left === range) return false
+        if (remaining === range) return false
         // An older member has taken over.
-        yield* rangePages(connection, left, options)
+        yield* rangePages(connection, remaining, options)
         return true
       }
       // Its time is that of one page, and all of the range may take longer.
-      if (last === undefined) throw error
-      left = behind(left, { message: last, ...withoutPairs(last) })
+      if (lastMessage === undefined) throw error
+      remaining = rangeAfterPage(remaining, {
+        message: lastMessage,
+        ...summarizeRange(lastMessage),
+      })
     }
   }
 }
 
-function behind(range: KeyRange, { message, count, lastFrom, lastTo }: RangePage): KeyRange {
+function rangeAfterPage(
+  range: KeyRange,
+  { message, count, lastFrom, lastTo }: RangePage,
+): KeyRange {
   if (count === 0) return range
-  const { key } = new Pair(message, lastFrom, lastTo)
+  const { key } = new KeyValueView(message, lastFrom, lastTo)
   return { ...range, key: Buffer.concat([key, Buffer.of(0)]) }
 }
 
 interface PagesOptions {
   keysOnly: boolean
   /** Of the first page. Who needs one page only never pays for a second. */
-  keysMax: number
+  maxKeys: number
   clock: Clock
   /** Bounds the time of each page. */
   call: CallOptions
 }
 
-interface RangePage extends RangeRest {
+interface RangePage extends RangeSummary {
   message: Buffer
 }
 
@@ -85,12 +91,12 @@ interface RangePage extends RangeRest {
 // size of its pairs, and by the time that it took beyond that of the first. A page with values that
 // are larger than expected is refused at its first bytes and asked for with fewer keys.
 
-const pageBytes = 16 * 1024 * 1024
+const targetPageBytes = 16 * 1024 * 1024
 /** Twice a page as planned, and room for the largest value that servers take by default. */
-const receiveMaxBytes = 2 * pageBytes + 2 * 1024 * 1024
-const growthMax = 16
+const receiveMaxBytes = 2 * targetPageBytes + 2 * 1024 * 1024
+const maxGrowth = 16
 /** The next page is made so large that it takes about this much longer than the first. */
-const pageMs = 500
+const targetPageMs = 500
 
 /** Each page is read while the one before it is worked on, from the third on. */
 export async function* rangePages(
@@ -98,32 +104,34 @@ export async function* rangePages(
   range: KeyRange,
   options: PagesOptions,
 ): AsyncGenerator<RangePage, void, undefined> {
-  const ending = new AbortController()
-  const signals = [ending.signal, options.call.signal].filter((one) => one !== undefined)
+  const abortController = new AbortController()
+  const signals = [abortController.signal, options.call.signal].filter(
+    (candidate) => candidate !== undefined,
+  )
   const signal = AbortSignal.any(signals)
-  const reading = new Reading(connection, range, { ...options, signal })
-  let next: Promise<RangePage> | undefined = reading.page()
+  const reader = new PageReader(connection, range, { ...options, signal })
+  let next: Promise<RangePage> | undefined = reader.nextPage()
   try {
-    for (let pages = 1; next !== undefined; pages++) {
+    for (let pageCount = 1; next !== undefined; pageCount++) {
       const page: RangePage = await next
-      const isReadAhead = pages > 1 && page.rest.more
-      next = isReadAhead ? reading.page() : undefined
+      const isReadAhead = pageCount > 1 && page.metadata.more
+      next = isReadAhead ? reader.nextPage() : undefined
       // Seen when its turn comes, if it comes.
       next?.catch(() => {})
       yield page
-      if (page.rest.more) next ??= reading.page()
+      if (page.metadata.more) next ??= reader.nextPage()
     }
   } finally {
-    ending.abort()
+    abortController.abort()
   }
 }
 
-class Reading {
+class PageReader {
   readonly #connection: Pick<Connection, 'rangeRaw'>
   readonly #options: PagesOptions & { signal: AbortSignal }
   #range: KeyRange
-  #keysMax: number
-  #firstMs: number | undefined
+  #maxKeys: number
+  #firstPageMs: number | undefined
 
   constructor(
     connection: Pick<Connection, 'rangeRaw'>,
@@ -133,42 +141,42 @@ class Reading {
     this.#connection = connection
     this.#options = options
     this.#range = range
-    this.#keysMax = options.keysMax
+    this.#maxKeys = options.maxKeys
   }
 
-  async page(): Promise<RangePage> {
+  async nextPage(): Promise<RangePage> {
     const { clock } = this.#options
     const start = clock.now()
-    const message = await this.#message()
-    const page = { ...withoutPairs(message), message }
-    const { rest, lastFrom, lastTo, count } = page
-    if (count === 0) return { ...page, rest: { ...rest, more: false } }
-    const { key } = new Pair(message, lastFrom, lastTo)
+    const message = await this.#fetchMessage()
+    const page = { ...summarizeRange(message), message }
+    const { metadata, lastFrom, lastTo, count } = page
+    if (count === 0) return { ...page, metadata: { ...metadata, more: false } }
+    const { key } = new KeyValueView(message, lastFrom, lastTo)
     this.#range = { ...this.#range, key: Buffer.concat([key, Buffer.of(0)]) }
-    const tookMs = clock.now() - start
-    this.#firstMs ??= tookMs
-    const byTime = pageMs / Math.max(1, tookMs - this.#firstMs)
-    const bySize = pageBytes / message.length
-    const growth = Math.min(growthMax, byTime, bySize)
-    this.#keysMax = Math.max(1, Math.floor(count * growth))
+    const durationMs = clock.now() - start
+    this.#firstPageMs ??= durationMs
+    const byTime = targetPageMs / Math.max(1, durationMs - this.#firstPageMs)
+    const bySize = targetPageBytes / message.length
+    const growth = Math.min(maxGrowth, byTime, bySize)
+    this.#maxKeys = Math.max(1, Math.floor(count * growth))
     return page
   }
 
-  async #message(): Promise<Buffer> {
+  async #fetchMessage(): Promise<Buffer> {
     for (;;) {
       // Kine, the etcd of k3s, refuses a limit for a single key.
-      const isOne = (this.#range.range_end?.length ?? 0) === 0
-      const limit = isOne ? '0' : String(this.#keysMax)
+      const isSingleKey = (this.#range.range_end?.length ?? 0) === 0
+      const limit = isSingleKey ? '0' : String(this.#maxKeys)
       const { keysOnly: keys_only, call, signal } = this.#options
       const request = { ...this.#range, limit, keys_only }
       // One pair has to be taken as it is.
-      const limited = this.#keysMax > 1 ? { receiveMaxBytes } : {}
+      const sizeLimit = this.#maxKeys > 1 ? { receiveMaxBytes } : {}
       try {
-        return await this.#connection.rangeRaw(request, { ...call, signal, ...limited })
+        return await this.#connection.rangeRaw(request, { ...call, signal, ...sizeLimit })
       } catch (error) {
         const isTooLarge = error instanceof RpcError && error.code === Status.resourceExhausted
-        if (!isTooLarge || this.#keysMax === 1) throw error
-        this.#keysMax = Math.ceil(this.#keysMax / 8)
+        if (!isTooLarge || this.#maxKeys === 1) throw error
+        this.#maxKeys = Math.ceil(this.#maxKeys / 8)
       }
     }
   }

@@ -21,23 +21,23 @@ export interface OutputStream {
 }
 
 /** What a pipe takes in one piece, by POSIX, if it has not been filled before. */
-const pipeBytes = 4096
+const pipeBufferBytes = 4096
 
 /** More than this has to wait for `drain`. */
-const waitingBytesMax = 64 * 1024
+const queuedBytesMax = 64 * 1024
 
 /** Between two tries where somebody else has made the pipe fail instead of wait. */
 const retryMs = 5
 
-interface Settings {
+interface DescriptorOutputOptions {
   isTTY: boolean
   /** How much is written in the turn of write(), at the risk of waiting there. */
-  atOnceBytesMax?: number
+  immediateBytesMax?: number
   /** Has the place of fs.writeSync() for so much: node:fs takes its time to load. */
   writeSmall?: (data: Uint8Array) => Promise<number>
 }
 
-interface Piece {
+interface QueuedWrite {
   data: Uint8Array
   done: ((error?: Error | null) => void) | undefined
 }
@@ -47,23 +47,26 @@ type Listener = (error: Error) => void
 export class DescriptorOutput implements OutputStream {
   readonly isTTY: boolean
   readonly #descriptor: number
-  readonly #atOnceBytesMax: number
-  readonly #writeSmall: Settings['writeSmall']
+  readonly #immediateBytesMax: number
+  readonly #writeSmall: DescriptorOutputOptions['writeSmall']
   readonly #listeners = { error: new Set<Listener>(), drain: new Set<Listener>() }
-  readonly #waiting: Piece[] = []
-  #waitingBytes = 0
-  #atOnceBytes = 0
+  readonly #queue: QueuedWrite[] = []
+  #queuedBytes = 0
+  #immediateBytes = 0
 
   /** It takes the runtime's own stream, which tables can wait for. */
   get columns(): number {
     return this.isTTY ? process.stdout.columns : 0
   }
 
-  constructor(descriptor: number, { isTTY, atOnceBytesMax = pipeBytes, writeSmall }: Settings) {
+  constructor(
+    descriptor: number,
+    { isTTY, immediateBytesMax = pipeBufferBytes, writeSmall }: DescriptorOutputOptions,
+  ) {
     this.#descriptor = descriptor
     this.isTTY = isTTY
     this.#writeSmall = writeSmall
-    this.#atOnceBytesMax = isTTY ? 0 : atOnceBytesMax // Ctrl-S stops a terminal
+    this.#immediateBytesMax = isTTY ? 0 : immediateBytesMax // Ctrl-S stops a terminal
   }
 
   on(event: 'error' | 'drain', listener: Listener): void {
@@ -76,62 +79,62 @@ export class DescriptorOutput implements OutputStream {
 
   write(text: Uint8Array | string, done?: (error?: Error | null) => void): boolean {
     const data = typeof text === 'string' ? Buffer.from(text) : text
-    this.#waiting.push({ data, done })
-    this.#waitingBytes += data.length
-    if (this.#waiting.length > 1) return this.#waitingBytes <= waitingBytesMax
-    this.#atOnceBytes += data.length
-    if (this.#atOnceBytes > this.#atOnceBytesMax) this.#writeNext()
+    this.#queue.push({ data, done })
+    this.#queuedBytes += data.length
+    if (this.#queue.length > 1) return this.#queuedBytes <= queuedBytesMax
+    this.#immediateBytes += data.length
+    if (this.#immediateBytes > this.#immediateBytesMax) this.#writeNext()
     else this.#writeNow(data)
-    return this.#waitingBytes <= waitingBytesMax
+    return this.#queuedBytes <= queuedBytesMax
   }
 
   #writeNow(data: Uint8Array): void {
     if (this.#writeSmall !== undefined) {
       this.#writeSmall(data).then(
-        (count) => this.#written(count),
-        (error) => this.#failed(error),
+        (bytesWritten) => this.#onWritten(bytesWritten),
+        (error) => this.#onError(error),
       )
       return
     }
     try {
-      this.#written(fs.writeSync(this.#descriptor, data))
+      this.#onWritten(fs.writeSync(this.#descriptor, data))
     } catch (error) {
-      this.#failed(error as NodeJS.ErrnoException)
+      this.#onError(error as NodeJS.ErrnoException)
     }
   }
 
   #writeNext(): void {
-    const [piece] = this.#waiting
-    if (piece === undefined) return
-    fs.write(this.#descriptor, piece.data, (error, count) => {
-      if (error === null) this.#written(count)
-      else this.#failed(error)
+    const [queuedWrite] = this.#queue
+    if (queuedWrite === undefined) return
+    fs.write(this.#descriptor, queuedWrite.data, (error, bytesWritten) => {
+      if (error === null) this.#onWritten(bytesWritten)
+      else this.#onError(error)
     })
   }
 
-  #written(count: number): void {
-    const [piece] = this.#waiting
-    if (piece === undefined) return
-    this.#waitingBytes -= count
-    if (count < piece.data.length) {
-      piece.data = piece.data.subarray(count)
+  #onWritten(bytesWritten: number): void {
+    const [queuedWrite] = this.#queue
+    if (queuedWrite === undefined) return
+    this.#queuedBytes -= bytesWritten
+    if (bytesWritten < queuedWrite.data.length) {
+      queuedWrite.data = queuedWrite.data.subarray(bytesWritten)
     } else {
-      this.#waiting.shift()
-      piece.done?.()
-      if (this.#waiting.length === 0) {
+      this.#queue.shift()
+      queuedWrite.done?.()
+      if (this.#queue.length === 0) {
         for (const listener of this.#listeners.drain) listener(undefined as never)
       }
     }
     this.#writeNext()
   }
 
-  #failed(error: NodeJS.ErrnoException): void {
+  #onError(error: NodeJS.ErrnoException): void {
     if (error.code === 'EAGAIN') {
       setTimeout(() => this.#writeNext(), retryMs)
       return
     }
     for (const listener of this.#listeners.error) listener(error)
-    this.#waitingBytes = 0
-    for (const { done } of this.#waiting.splice(0)) done?.(error)
+    this.#queuedBytes = 0
+    for (const { done } of this.#queue.splice(0)) done?.(error)
   }
 }

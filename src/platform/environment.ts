@@ -2,5 +2,5 @@
 export const systemEnvironment: Readonly<Record<string, string | undefined>> = process.env
 
 /** For the programs and workers that this process starts from now on. */
-export const setVariables = (variables: Readonly<Record<string, string>>): void =>
+export const setEnvironmentVariables = (variables: Readonly<Record<string, string>>): void =>
   void Object.assign(process.env, variables)

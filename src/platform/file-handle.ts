@@ -3,7 +3,7 @@
 import callbackFs, { constants } from 'node:fs'
 import { setImmediate } from 'node:timers/promises'
 import { promisify } from 'node:util'
-import { named } from './system-error.js'
+import { rethrowWithPath } from './system-error.js'
 
 /** Closed by close(), or at the end of a block by `await using`. */
 export interface FileHandle extends AsyncDisposable {
@@ -23,7 +23,7 @@ export interface FileHandle extends AsyncDisposable {
 /** `read`: must exist. `write`: must exist, read and write. `create`: must not exist, 0600. */
 export type OpenMode = 'read' | 'write' | 'create'
 
-const flags: Record<OpenMode, number> = {
+const openFlags: Record<OpenMode, number> = {
   read: constants.O_RDONLY,
   write: constants.O_RDWR,
   create: constants.O_RDWR | constants.O_CREAT | constants.O_EXCL,
@@ -31,22 +31,23 @@ const flags: Record<OpenMode, number> = {
 
 /** Reads on another thread. */
 export async function openFile(file: string, mode: OpenMode): Promise<FileHandle> {
-  const fd = await opened(file, mode)
-  return handle(fd, file, (...piece) => readElsewhere(fd, ...piece))
+  const fd = await openDescriptor(file, mode)
+  return createHandle(fd, file, (...args) => readOnThreadPool(fd, ...args))
 }
 
 /** Reads on this thread, for a program that has nothing else to do. */
-export async function openFileHere(file: string, mode: OpenMode): Promise<FileHandle> {
-  const fd = await opened(file, mode)
-  return handle(fd, file, readingHere(fd))
+export async function openFileBlocking(file: string, mode: OpenMode): Promise<FileHandle> {
+  const fd = await openDescriptor(file, mode)
+  return createHandle(fd, file, createBlockingRead(fd))
 }
 
-async function opened(file: string, mode: OpenMode): Promise<number> {
+async function openDescriptor(file: string, mode: OpenMode): Promise<number> {
   // Both can be opened, and then not be read from any place. A pipe would wait for its writer.
-  const found = mode === 'read' ? await stat(file).catch(() => undefined) : undefined
-  const code = found?.isDirectory() ? 'EISDIR' : found?.isFIFO() ? 'ESPIPE' : undefined
-  if (code !== undefined) named(file)(Object.assign(new Error(code), { code, syscall: 'open' }))
-  return open(file, flags[mode], 0o600).catch(named(file))
+  const stats = mode === 'read' ? await stat(file).catch(() => undefined) : undefined
+  const code = stats?.isDirectory() ? 'EISDIR' : stats?.isFIFO() ? 'ESPIPE' : undefined
+  if (code !== undefined)
+    rethrowWithPath(file)(Object.assign(new Error(code), { code, syscall: 'open' }))
+  return open(file, openFlags[mode], 0o600).catch(rethrowWithPath(file))
 }
 
 // Plain descriptors: a write and a sync through fs.promises take 30 µs more, a quarter of what
@@ -65,41 +66,47 @@ const fstat = promisify(callbackFs.fstat)
  * with its sync, a write of 16 KiB takes a fifth less processor time. And the sync can begin at
  * once, not when the loop hears of the write. Most batches of the log are smaller than this.
  */
-const writeHereMax = 64 * 1024
+const blockingWriteBytesMax = 64 * 1024
 
-type Read = FileHandle['read']
+type ReadFunction = FileHandle['read']
 
 /** On a thread of the pool. */
-async function readElsewhere(fd: number, buffer: Uint8Array, position: number): Promise<number> {
-  let done = 0
-  while (done < buffer.length) {
-    const left = buffer.length - done
-    const { bytesRead } = await read(fd, buffer, done, left, position + done)
+async function readOnThreadPool(fd: number, buffer: Uint8Array, position: number): Promise<number> {
+  let doneBytes = 0
+  while (doneBytes < buffer.length) {
+    const remainingBytes = buffer.length - doneBytes
+    const { bytesRead } = await read(fd, buffer, doneBytes, remainingBytes, position + doneBytes)
     if (bytesRead === 0) break
-    done += bytesRead
+    doneBytes += bytesRead
   }
-  return done
+  return doneBytes
 }
 
 /** After so much, whatever else waits (a signal, a timer) has its turn: about every millisecond. */
-const readHereBytesMax = 1024 * 1024
+const yieldIntervalBytes = 1024 * 1024
 
-function readingHere(fd: number): Read {
-  let sinceTurn = 0
+function createBlockingRead(fd: number): ReadFunction {
+  let bytesSinceYield = 0
   return async (buffer, position) => {
-    let done = 0
-    while (done < buffer.length) {
-      const left = buffer.length - done
-      const bytesRead = callbackFs.readSync(fd, buffer, done, left, position + done)
+    let doneBytes = 0
+    while (doneBytes < buffer.length) {
+      const remainingBytes = buffer.length - doneBytes
+      const bytesRead = callbackFs.readSync(
+        fd,
+        buffer,
+        doneBytes,
+        remainingBytes,
+        position + doneBytes,
+      )
       if (bytesRead === 0) break
-      done += bytesRead
+      doneBytes += bytesRead
     }
-    sinceTurn += done
-    if (sinceTurn >= readHereBytesMax) {
-      sinceTurn = 0
+    bytesSinceYield += doneBytes
+    if (bytesSinceYield >= yieldIntervalBytes) {
+      bytesSinceYield = 0
       await setImmediate()
     }
-    return done
+    return doneBytes
   }
 }
 
@@ -108,28 +115,28 @@ async function writeAll(
   buffers: readonly Uint8Array[],
   position: number,
 ): Promise<void> {
-  let at = position
+  let filePosition = position
   for (const buffer of buffers) {
-    let done = 0
-    while (done < buffer.length) {
-      const left = buffer.length - done
+    let doneBytes = 0
+    while (doneBytes < buffer.length) {
+      const remainingBytes = buffer.length - doneBytes
       const bytesWritten =
-        left <= writeHereMax
-          ? callbackFs.writeSync(fd, buffer, done, left, at)
-          : (await write(fd, buffer, done, left, at)).bytesWritten
-      done += bytesWritten
-      at += bytesWritten
+        remainingBytes <= blockingWriteBytesMax
+          ? callbackFs.writeSync(fd, buffer, doneBytes, remainingBytes, filePosition)
+          : (await write(fd, buffer, doneBytes, remainingBytes, filePosition)).bytesWritten
+      doneBytes += bytesWritten
+      filePosition += bytesWritten
     }
   }
 }
 
-function handle(fd: number, file: string, read: Read): FileHandle {
+function createHandle(fd: number, file: string, read: ReadFunction): FileHandle {
   return {
     descriptor: fd,
-    read: (buffer, position) => read(buffer, position).catch(named(file)),
-    write: (buffers, position) => writeAll(fd, buffers, position).catch(named(file)),
-    sync: () => fdatasync(fd).catch(named(file)),
-    truncate: (length) => ftruncate(fd, length).catch(named(file)),
+    read: (buffer, position) => read(buffer, position).catch(rethrowWithPath(file)),
+    write: (buffers, position) => writeAll(fd, buffers, position).catch(rethrowWithPath(file)),
+    sync: () => fdatasync(fd).catch(rethrowWithPath(file)),
+    truncate: (length) => ftruncate(fd, length).catch(rethrowWithPath(file)),
     async size() {
       return (await fstat(fd)).size
     },

@@ -5,7 +5,7 @@ import { constants } from 'node:fs'
 import fs from 'node:fs/promises'
 import path from 'node:path'
 import type { FileHandle, OpenMode } from './file-handle.js'
-import { named } from './system-error.js'
+import { rethrowWithPath } from './system-error.js'
 
 export type { FileHandle, OpenMode } from './file-handle.js'
 
@@ -44,9 +44,9 @@ export const systemFiles: Files = {
   async open(file, mode) {
     return (await import('./file-handle.js')).openFile(file, mode)
   },
-  readFile: (file) => fs.readFile(file).catch(named(file)),
+  readFile: (file) => fs.readFile(file).catch(rethrowWithPath(file)),
   async list(dir) {
-    const names = await fs.readdir(dir).catch(named(dir))
+    const names = await fs.readdir(dir).catch(rethrowWithPath(dir))
     return names.sort((a, b) => Buffer.compare(Buffer.from(a), Buffer.from(b)))
   },
   async exists(file) {
@@ -54,30 +54,33 @@ export const systemFiles: Files = {
   },
   async stat(file) {
     try {
-      const found = await fs.stat(file, { bigint: true })
+      const stats = await fs.stat(file, { bigint: true })
       return {
-        isDirectory: found.isDirectory(),
-        isFile: found.isFile(),
-        size: Number(found.size),
-        mode: Number(found.mode) & 0o7777,
-        inode: found.ino,
+        isDirectory: stats.isDirectory(),
+        isFile: stats.isFile(),
+        size: Number(stats.size),
+        mode: Number(stats.mode) & 0o7777,
+        inode: stats.ino,
       }
     } catch (error) {
-      return (error as NodeJS.ErrnoException).code === 'ENOENT' ? undefined : named(file)(error)
+      return (error as NodeJS.ErrnoException).code === 'ENOENT'
+        ? undefined
+        : rethrowWithPath(file)(error)
     }
   },
   realPath: (file) => fs.realpath(file),
   makeDir,
   async rename(from, to) {
     // In root's hands a snapshot that is saved at /dev/null would take its place for everybody.
-    const there = await fs.lstat(to).catch(() => undefined)
-    if (there?.isCharacterDevice() || there?.isBlockDevice()) throw new Error(`${to} is a device`)
+    const targetStats = await fs.lstat(to).catch(() => undefined)
+    if (targetStats?.isCharacterDevice() || targetStats?.isBlockDevice())
+      throw new Error(`${to} is a device`)
     await fs.rename(from, to)
   },
   remove: (file) => fs.rm(file, { recursive: true, force: true }),
   async syncDir(dir) {
-    await using opened = await fs.open(dir, constants.O_RDONLY)
-    await opened.sync()
+    await using dirHandle = await fs.open(dir, constants.O_RDONLY)
+    await dirHandle.sync()
   },
   async copyOwner(from, to) {
     const { uid, gid } = await fs.stat(from)
@@ -95,9 +98,9 @@ async function makeDir(dir: string): Promise<void> {
     if (code === 'ENOENT' && parent !== dir && !(await systemFiles.exists(parent))) {
       await makeDir(parent)
       await makeDir(dir)
-    } else if (code !== 'EEXIST') named(dir)(error)
+    } else if (code !== 'EEXIST') rethrowWithPath(dir)(error)
     else if (!(await systemFiles.stat(dir))?.isDirectory) {
-      named(dir)(Object.assign(error as Error, { code: 'ENOTDIR' }))
+      rethrowWithPath(dir)(Object.assign(error as Error, { code: 'ENOTDIR' }))
     }
   }
 }
@@ -109,6 +112,6 @@ async function makeDir(dir: string): Promise<void> {
 export const blockingFiles: Files = {
   ...systemFiles,
   async open(file, mode) {
-    return (await import('./file-handle.js')).openFileHere(file, mode)
+    return (await import('./file-handle.js')).openFileBlocking(file, mode)
   },
 }

@@ -11,7 +11,7 @@ import path from 'node:path'
 import { pipeline } from 'node:stream/promises'
 import { createGzip } from 'node:zlib'
 
-export interface Rotation {
+export interface LogRotation {
   sizeMaxBytes: number
   /** Older backups are removed; 0: none. */
   ageMaxMs: number
@@ -22,9 +22,9 @@ export interface Rotation {
   isCompressed: boolean
 }
 
-export interface LogFileParts {
+export interface LogFileOptions {
   /** Undefined: the file grows. */
-  rotation: Rotation | undefined
+  rotation: LogRotation | undefined
   wall: () => number
   /** What goes wrong with the log cannot be logged. Called once a reason. */
   onProblem(text: string): void
@@ -32,96 +32,98 @@ export interface LogFileParts {
 
 export class LogFile {
   readonly #file: string
-  readonly #parts: LogFileParts
-  readonly #told = new Set<string>()
+  readonly #options: LogFileOptions
+  readonly #reportedErrors = new Set<string>()
   #fd: number
   #size: number
-  #tidying: Promise<void> = Promise.resolve()
+  #cleanupPromise: Promise<void> = Promise.resolve()
 
   /** @throws what the system has against it */
-  constructor(file: string, parts: LogFileParts) {
+  constructor(file: string, options: LogFileOptions) {
     this.#file = file
-    this.#parts = parts
-    if (parts.rotation !== undefined) fs.mkdirSync(path.dirname(file), { recursive: true })
+    this.#options = options
+    if (options.rotation !== undefined) fs.mkdirSync(path.dirname(file), { recursive: true })
     this.#fd = this.#open()
     this.#size = fs.fstatSync(this.#fd).size
-    this.#tidy()
+    this.#scheduleCleanup()
   }
 
   write(line: string): void {
     const bytes = Buffer.from(line)
-    const { rotation } = this.#parts
+    const { rotation } = this.#options
     try {
       const isFull = rotation !== undefined && this.#size + bytes.length > rotation.sizeMaxBytes
       if (isFull && this.#size > 0) this.#rotate(rotation)
       this.#size += fs.writeSync(this.#fd, bytes)
     } catch (error) {
-      this.#tell(error as Error)
+      this.#reportError(error as Error)
     }
   }
 
   async close(): Promise<void> {
-    await this.#tidying
+    await this.#cleanupPromise
     fs.closeSync(this.#fd)
   }
 
   /** What rotates is nobody else's to read, as in etcd. */
   #open(): number {
-    return fs.openSync(this.#file, 'a', this.#parts.rotation === undefined ? 0o666 : 0o600)
+    return fs.openSync(this.#file, 'a', this.#options.rotation === undefined ? 0o666 : 0o600)
   }
 
-  #rotate(rotation: Rotation): void {
+  #rotate(rotation: LogRotation): void {
     const { dir, name, ext } = path.parse(this.#file)
-    let ms = this.#parts.wall()
-    const backup = () => path.join(dir, `${name}-${timeText(ms, rotation)}${ext}`)
-    while (fs.existsSync(backup()) || fs.existsSync(`${backup()}.gz`)) ms++
-    fs.renameSync(this.#file, backup())
-    const full = this.#fd
+    let ms = this.#options.wall()
+    const backupPath = () => path.join(dir, `${name}-${formatTimestamp(ms, rotation)}${ext}`)
+    while (fs.existsSync(backupPath()) || fs.existsSync(`${backupPath()}.gz`)) ms++
+    fs.renameSync(this.#file, backupPath())
+    const oldFd = this.#fd
     this.#fd = this.#open()
     this.#size = 0
-    fs.closeSync(full)
-    this.#tidy()
+    fs.closeSync(oldFd)
+    this.#scheduleCleanup()
   }
 
-  #tidy(): void {
-    const { rotation } = this.#parts
+  #scheduleCleanup(): void {
+    const { rotation } = this.#options
     if (rotation === undefined) return
-    this.#tidying = this.#tidying
-      .then(() => this.#tidyBackups(rotation))
-      .catch((error: Error) => this.#tell(error))
+    this.#cleanupPromise = this.#cleanupPromise
+      .then(() => this.#cleanUpBackups(rotation))
+      .catch((error: Error) => this.#reportError(error))
   }
 
-  async #tidyBackups({ ageMaxMs, backupsMax, isCompressed }: Rotation): Promise<void> {
+  async #cleanUpBackups({ ageMaxMs, backupsMax, isCompressed }: LogRotation): Promise<void> {
     if (ageMaxMs === 0 && backupsMax === 0 && !isCompressed) return
-    const backups = this.#backups()
-    const now = this.#parts.wall()
-    const isOver = ({ ms }: Backup, at: number) =>
-      (backupsMax > 0 && at >= backupsMax) || (ageMaxMs > 0 && now - ms > ageMaxMs)
-    for (const { file } of backups.filter(isOver)) fs.rmSync(file, { force: true })
+    const backups = this.#listBackups()
+    const now = this.#options.wall()
+    const exceedsLimits = ({ ms }: Backup, index: number) =>
+      (backupsMax > 0 && index >= backupsMax) || (ageMaxMs > 0 && now - ms > ageMaxMs)
+    for (const { file } of backups.filter(exceedsLimits)) fs.rmSync(file, { force: true })
     if (!isCompressed) return
-    const left = backups.filter((backup, at) => !isOver(backup, at))
-    for (const { file } of left) if (!file.endsWith('.gz')) await compress(file)
+    const remainingBackups = backups.filter((backup, index) => !exceedsLimits(backup, index))
+    for (const { file } of remainingBackups) if (!file.endsWith('.gz')) await compress(file)
   }
 
   /** The newest first. */
-  #backups(): Backup[] {
+  #listBackups(): Backup[] {
     const { dir, name, ext } = path.parse(this.#file)
     const folder = dir === '' ? '.' : dir
     return fs
       .readdirSync(folder)
-      .flatMap((each) => {
-        const plain = each.replace(/\.gz$/, '')
-        if (!plain.startsWith(`${name}-`) || !plain.endsWith(ext)) return []
-        const ms = timeOf(plain.slice(name.length + 1, plain.length - ext.length))
-        return ms === undefined ? [] : [{ file: path.join(folder, each), ms }]
+      .flatMap((fileName) => {
+        const uncompressedName = fileName.replace(/\.gz$/, '')
+        if (!uncompressedName.startsWith(`${name}-`) || !uncompressedName.endsWith(ext)) return []
+        const ms = parseTimestamp(
+          uncompressedName.slice(name.length + 1, uncompressedName.length - ext.length),
+        )
+        return ms === undefined ? [] : [{ file: path.join(folder, fileName), ms }]
       })
       .sort((a, b) => b.ms - a.ms)
   }
 
-  #tell({ message }: Error): void {
-    if (this.#told.has(message)) return
-    this.#told.add(message)
-    this.#parts.onProblem(`cannot write the log to ${this.#file}: ${message}\n`)
+  #reportError({ message }: Error): void {
+    if (this.#reportedErrors.has(message)) return
+    this.#reportedErrors.add(message)
+    this.#options.onProblem(`cannot write the log to ${this.#file}: ${message}\n`)
   }
 }
 
@@ -131,25 +133,25 @@ interface Backup {
 }
 
 /** 2026-12-18T17-16-41.123 */
-function timeText(ms: number, { isLocalTime }: Rotation): string {
-  const shiftMs = isLocalTime ? new Date(ms).getTimezoneOffset() * 60_000 : 0
-  return new Date(ms - shiftMs).toISOString().slice(0, -1).replaceAll(':', '-')
+function formatTimestamp(ms: number, { isLocalTime }: LogRotation): string {
+  const zoneOffsetMs = isLocalTime ? new Date(ms).getTimezoneOffset() * 60_000 : 0
+  return new Date(ms - zoneOffsetMs).toISOString().slice(0, -1).replaceAll(':', '-')
 }
 
 /** Local times are taken for UTC, which only matters to the limit of days. */
-function timeOf(text: string): number | undefined {
-  const [, day, hour, minute, rest] =
+function parseTimestamp(text: string): number | undefined {
+  const [, day, hour, minute, seconds] =
     /^(\d{4}-\d\d-\d\d)T(\d\d)-(\d\d)-(\d\d\.\d{3})$/.exec(text) ?? []
-  return day === undefined ? undefined : Date.parse(`${day}T${hour}:${minute}:${rest}Z`)
+  return day === undefined ? undefined : Date.parse(`${day}T${hour}:${minute}:${seconds}Z`)
 }
 
 async function compress(file: string): Promise<void> {
-  const part = `${file}.gz.part`
+  const tempFile = `${file}.gz.part`
   await pipeline(
     fs.createReadStream(file),
     createGzip(),
-    fs.createWriteStream(part, { mode: 0o600 }),
+    fs.createWriteStream(tempFile, { mode: 0o600 }),
   )
-  fs.renameSync(part, `${file}.gz`)
+  fs.renameSync(tempFile, `${file}.gz`)
   fs.rmSync(file)
 }

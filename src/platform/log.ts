@@ -30,72 +30,76 @@ export type LogFormat = 'json' | 'console'
 /** A log that hands each line at or above `level`, LF included, to `write`. */
 export function lineLog(
   level: LogLevel,
-  write: (line: string) => void,
+  write: (formatLine: string) => void,
   wall: () => number,
   format: LogFormat = 'json',
 ): ProcessLog {
-  const line = format === 'json' ? jsonLine : consoleLine
-  const logger = (of: LogLevel) => {
+  const formatLine = format === 'json' ? jsonLine : consoleLine
+  const createLogMethod = (eventLevel: LogLevel) => {
     const log = (msg: string, fields: LogFields = {}) => {
-      if (severity[of] < severity[level]) return
-      const caller = format === 'json' ? callerOf(log) : ''
-      write(line({ level: of, ts: new Date(wall()).toISOString(), caller, msg }, fields))
+      if (severity[eventLevel] < severity[level]) return
+      const caller = format === 'json' ? callerName(log) : ''
+      write(
+        formatLine({ level: eventLevel, ts: new Date(wall()).toISOString(), caller, msg }, fields),
+      )
     }
     return log
   }
   return {
-    debug: logger('debug'),
-    info: logger('info'),
-    warn: logger('warn'),
-    error: logger('error'),
-    fatal: logger('fatal'),
+    debug: createLogMethod('debug'),
+    info: createLogMethod('info'),
+    warn: createLogMethod('warn'),
+    error: createLogMethod('error'),
+    fatal: createLogMethod('fatal'),
   }
 }
 
 /** The function that called `callee`, or its place. A build keeps names, but not lines. */
-function callerOf(callee: (msg: string) => void): string {
+function callerName(callee: (msg: string) => void): string {
   const holder: { stack?: string } = {}
   const { stackTraceLimit } = Error
   Error.stackTraceLimit = 1
   Error.captureStackTrace(holder, callee)
   Error.stackTraceLimit = stackTraceLimit
-  const [, name, place = 'unknown'] = /at (?:(.+) \()?([^()]+)\)?$/.exec(holder.stack ?? '') ?? []
+  const [, name, location = 'unknown'] =
+    /at (?:(.+) \()?([^()]+)\)?$/.exec(holder.stack ?? '') ?? []
   // The bundler tells functions of one name apart by a number.
-  return name?.replace(/\d+$/, '') ?? place.replace(/^.*[\\/]/, '')
+  return name?.replace(/\d+$/, '') ?? location.replace(/^.*[\\/]/, '')
 }
 
-interface Head {
+interface LineHeader {
   level: LogLevel
   ts: string
   caller: string
   msg: string
 }
 
-function jsonLine({ level, ts, caller, msg }: Head, fields: LogFields): string {
-  const head = [`"level":"${level}"`, `"ts":"${ts}"`, `"caller":${JSON.stringify(caller)}`]
-  head.push(`"msg":${JSON.stringify(msg)}`)
-  return `{${[...head, ...members(fields, '')].join(',')}}\n`
+function jsonLine({ level, ts, caller, msg }: LineHeader, fields: LogFields): string {
+  const headerFields = [`"level":"${level}"`, `"ts":"${ts}"`, `"caller":${JSON.stringify(caller)}`]
+  headerFields.push(`"msg":${JSON.stringify(msg)}`)
+  return `{${[...headerFields, ...formatFields(fields, '')].join(',')}}\n`
 }
 
 /** For people: tabs between the parts, and the fields as JSON behind them. */
-function consoleLine({ level, ts, msg }: Head, fields: LogFields): string {
-  const rest = members(fields, ' ')
-  const parts = [ts, level, msg, ...(rest.length > 0 ? [`{${rest.join(', ')}}`] : [])]
-  return `${parts.join('\t')}\n`
+function consoleLine({ level, ts, msg }: LineHeader, fields: LogFields): string {
+  const fieldTexts = formatFields(fields, ' ')
+  const columns = [ts, level, msg, ...(fieldTexts.length > 0 ? [`{${fieldTexts.join(', ')}}`] : [])]
+  return `${columns.join('\t')}\n`
 }
 
 /** `space` stands behind each colon and, in lists, each comma. */
-function members(fields: LogFields, space: string): string[] {
+function formatFields(fields: LogFields, space: string): string[] {
   return Object.entries(fields).flatMap(([name, value]) =>
-    value === undefined ? [] : [`${JSON.stringify(name)}:${space}${text(value, space)}`],
+    value === undefined ? [] : [`${JSON.stringify(name)}:${space}${formatValue(value, space)}`],
   )
 }
 
 /** A log that says nothing. */
 export const silentLog: Log = { debug() {}, info() {}, warn() {}, error() {} }
 
-function text(value: LogValue, space: string): string {
+function formatValue(value: LogValue, space: string): string {
   if (typeof value === 'bigint') return value.toString()
-  if (Array.isArray(value)) return `[${value.map((each) => text(each, space)).join(`,${space}`)}]`
+  if (Array.isArray(value))
+    return `[${value.map((item) => formatValue(item, space)).join(`,${space}`)}]`
   return JSON.stringify(value)
 }

@@ -4,7 +4,7 @@ import fs from 'node:fs'
 import { DescriptorOutput, type OutputStream } from './descriptor-output.js'
 
 export const ownOutput = (): OutputStream =>
-  new DescriptorOutput(1, { isTTY: !isFile() && isTerminal(1), writeSmall: writeToStdout })
+  new DescriptorOutput(1, { isTTY: !isStdoutFile() && isTerminal(1), writeSmall: writeToStdout })
 
 interface NativeFile {
   /** Infinite for what is no regular file. */
@@ -24,7 +24,7 @@ declare const Bun: {
 }
 
 /** Whether standard output goes into a file. */
-const isFile = (): boolean => Bun.stdout.size !== Number.POSITIVE_INFINITY
+const isStdoutFile = (): boolean => Bun.stdout.size !== Number.POSITIVE_INFINITY
 
 /**
  * Without node:fs where that is safe: a pipe takes all of a small piece or nothing, and a file
@@ -33,7 +33,7 @@ const isFile = (): boolean => Bun.stdout.size !== Number.POSITIVE_INFINITY
  */
 async function writeToStdout(data: Uint8Array): Promise<number> {
   const { stdout, write } = Bun
-  const isSafe = data.length > 0 && (isFile() || (await stdout.exists()))
+  const isSafe = data.length > 0 && (isStdoutFile() || (await stdout.exists()))
   return isSafe ? write(stdout, data) : fs.writeSync(1, data)
 }
 

@@ -2,7 +2,7 @@
 import { constants } from 'node:os'
 
 /** Names that Go's programs give to the errors of system calls. */
-const reasons: Readonly<Record<string, string>> = {
+const goErrorTexts: Readonly<Record<string, string>> = {
   EACCES: 'permission denied',
   EAGAIN: 'resource temporarily unavailable',
   EBADF: 'bad file descriptor',
@@ -39,39 +39,42 @@ const reasons: Readonly<Record<string, string>> = {
 }
 
 /** Node has no names for these, and gives both the code UNKNOWN. */
-const unnamed = ['EDQUOT', 'ESTALE'] as const
+const codesUnknownToNode = ['EDQUOT', 'ESTALE'] as const
 
-function codeOf(error: unknown): string | undefined {
+function errorCode(error: unknown): string | undefined {
   const { code, errno = 0 } = Object(error) as NodeJS.ErrnoException
-  return unnamed.find((name) => constants.errno[name] === Math.abs(errno)) ?? code
+  return codesUnknownToNode.find((name) => constants.errno[name] === Math.abs(errno)) ?? code
 }
 
 /** What the system says by the code of an error; undefined for one that it has no part in. */
-export const reasonOf = (error: unknown): string | undefined => reasons[codeOf(error) ?? '']
+export const systemErrorText = (error: unknown): string | undefined =>
+  goErrorTexts[errorCode(error) ?? '']
 
 /** `open db.part: permission denied`: how etcd's tools show a failed call on `what`. */
-export function systemReason(call: string, what: string, error: unknown): string {
+export function formatSystemError(syscall: string, target: string, error: unknown): string {
   // It says more than a code can, and names the object.
   if (error instanceof Error && error.name === 'BucketError') return error.message
   // Go looks at the target before it asks the system to rename, and calls a directory so.
-  const isTaken = call === 'rename' && codeOf(error) === 'EISDIR'
+  const isTargetDirectory = syscall === 'rename' && errorCode(error) === 'EISDIR'
   const message = error instanceof Error ? error.message : String(error)
-  return `${call} ${what}: ${isTaken ? reasons.EEXIST : (reasonOf(error) ?? message)}`
+  return `${syscall} ${target}: ${isTargetDirectory ? goErrorTexts.EEXIST : (systemErrorText(error) ?? message)}`
 }
 
 /** Node's own error of a call on a file: its message names the call last. */
-export function fileProblem(error: unknown): string | undefined {
-  const isOfFile = error instanceof Error && 'syscall' in error && 'path' in error
-  return isOfFile ? systemReason(String(error.syscall), String(error.path), error) : undefined
+export function formatFileError(error: unknown): string | undefined {
+  const isFileError = error instanceof Error && 'syscall' in error && 'path' in error
+  return isFileError
+    ? formatSystemError(String(error.syscall), String(error.path), error)
+    : undefined
 }
 
 /** Throws the error of a call on `file` with words for a person, whoever prints its message. */
-export const named =
+export const rethrowWithPath =
   (file: string) =>
   (error: unknown): never => {
     if (error instanceof Error && 'syscall' in error) {
-      error.message = systemReason(String(error.syscall), file, error)
-      const code = codeOf(error)
+      error.message = formatSystemError(String(error.syscall), file, error)
+      const code = errorCode(error)
       // Whoever can do without room can do without a larger quota.
       Object.assign(error, { path: file, code: code === 'EDQUOT' ? 'ENOSPC' : code })
     }
@@ -79,14 +82,14 @@ export const named =
   }
 
 /** The device has no room, or its user none left on it. */
-export const isFull = (error: unknown): boolean =>
+export const isDiskFullError = (error: unknown): boolean =>
   error instanceof Error && 'code' in error && error.code === 'ENOSPC'
 
 /** What went wrong first, where `await using` then failed to close a file as well. */
-export function firstError(error: unknown): unknown {
-  let first = error
-  while (first instanceof Error && first.name === 'SuppressedError') {
-    first = (first as SuppressedError).suppressed
+export function originalError(error: unknown): unknown {
+  let current = error
+  while (current instanceof Error && current.name === 'SuppressedError') {
+    current = (current as SuppressedError).suppressed
   }
-  return first
+  return current
 }

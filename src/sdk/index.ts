@@ -16,7 +16,7 @@ export {
   snapshotRange,
   snapshotStatus,
   verifySnapshot,
-} from '../data/snapshot/on-disk.js'
+} from '../data/snapshot/public-api.js'
 export * from './client/client.js'
 export {
   type ClusterMember,

@@ -9,26 +9,26 @@ import { ConfChange, type Entry, EntryType } from '../protocol/etcd/gen/raft.js'
 import { InternalRaftRequest } from '../protocol/etcd/gen/raft_internal.js'
 import { EtcdError } from '../protocol/etcd/rpc-errors.js'
 import { readVarint, readVarint64, varintEnd } from '../protocol/etcd/varint.js'
-import { type Applied, applyRequest } from '../storage/apply/request.js'
+import { type ApplyResult, applyRequest } from '../storage/apply/request.js'
 import type { AppliedState } from '../storage/apply/state.js'
 import type { MemberRecord } from '../storage/schema.js'
 import { decodeV2Request } from '../storage/v2-request.js'
+import { applyMemberAttributes, applyV2Request } from './membership/member-attributes.js'
 import type { Membership } from './membership/membership.js'
-import { applyV2Request, takePublished } from './membership/published.js'
-import type { Figures } from './metrics/figures.js'
-import { costOf } from './request-cost.js'
+import type { MemberStats } from './metrics/member-stats.js'
+import { requestCost } from './request-cost.js'
 import { goName, type SlowRequests } from './slow-requests.js'
-import type { Wait } from './wait.js'
+import type { RequestWait } from './wait.js'
 
 /** What a request gave; the service that proposed it makes the answer of it. */
 export type Outcome =
-  | Exclude<Applied, { kind: 'compaction' }>
+  | Exclude<ApplyResult, { kind: 'compaction' }>
   | { kind: 'compaction'; revision: number; removed: Promise<void> }
   | { kind: 'members'; members: MemberRecord[] }
 
-export interface ApplierParts extends AppliedState {
+export interface ApplierDeps extends AppliedState {
   membership: Membership
-  wait: Wait<Outcome>
+  wait: RequestWait<Outcome>
   /** Tells raft of a change; an id of 0n says that it has no effect. */
   applyConfChange(change: ConfChange): void
   /** Called when a change has taken effect in the membership. */
@@ -38,24 +38,31 @@ export interface ApplierParts extends AppliedState {
   /** Called after entries of which some have added to the store. */
   onGrown(): void
   /** Takes note; nothing depends on it. */
-  figures: ApplyFigures
-  slow: Pick<SlowRequests, 'applyMs' | 'onApplied'>
+  stats: ApplyStats
+  slow: Pick<SlowRequests, 'applyThresholdMs' | 'onApplied'>
 }
 
-type ApplyFigures = Pick<Figures, 'startApplying' | 'applied' | 'leaseGranted' | 'leasesRevoked'>
+type ApplyStats = Pick<
+  MemberStats,
+  'startApplying' | 'recordApply' | 'recordLeaseGrant' | 'leasesRevoked'
+>
 
 export class Applier {
-  readonly #parts: ApplierParts
-  readonly #past: Membership
+  readonly #deps: ApplierDeps
+  readonly #replayMembership: Membership
   /** Index of the last entry whose effect the state contains. */
   #index: number
   #term: number
   #hasGrown = false
 
   /** `past`: the membership where raft begins to hand out entries, at or before `consistent`. */
-  constructor(parts: ApplierParts, consistent: { index: number; term: number }, past: Membership) {
-    this.#parts = parts
-    this.#past = past
+  constructor(
+    deps: ApplierDeps,
+    consistent: { index: number; term: number },
+    replayMembership: Membership,
+  ) {
+    this.#deps = deps
+    this.#replayMembership = replayMembership
     this.#index = consistent.index
     this.#term = consistent.term
   }
@@ -72,51 +79,52 @@ export class Applier {
   }
 
   apply(entries: readonly Entry[]): void {
-    this.#parts.figures.startApplying()
+    this.#deps.stats.startApplying()
     for (const entry of entries) {
       const isNew = entry.Index > this.#index
-      if (entry.Type === EntryType.EntryConfChange) this.#confChange(entry, isNew)
+      if (entry.Type === EntryType.EntryConfChange) this.#applyConfChangeEntry(entry, isNew)
       else if (isNew && entry.Data !== undefined && entry.Data.length > 0)
-        this.#normal(entry.Data, entry.Index)
+        this.#applyNormalEntry(entry.Data, entry.Index)
       if (isNew) {
         this.#index = entry.Index
         this.#term = entry.Term
       }
     }
-    if (this.#hasGrown) this.#parts.onGrown()
+    if (this.#hasGrown) this.#deps.onGrown()
     this.#hasGrown = false
   }
 
-  #normal(data: Buffer, index: number): void {
-    const old = decodeV2Request(data)
-    if (old !== undefined) {
-      applyV2Request(old, this.#parts.membership)
-      this.#parts.wait.resolve(BigInt(old.ID), this.#done())
+  #applyNormalEntry(data: Buffer, index: number): void {
+    const v2Request = decodeV2Request(data)
+    if (v2Request !== undefined) {
+      applyV2Request(v2Request, this.#deps.membership)
+      this.#deps.wait.resolve(BigInt(v2Request.ID), this.#doneOutcome())
       return
     }
-    const known = idBehind(data)
-    const { wait, figures, slow } = this.#parts
+    const idHeader = parseIdHeader(data)
+    const { wait, stats, slow } = this.#deps
     const request =
-      (known && wait.requestIn(data, known.id)) ??
-      InternalRaftRequest.decode(data, known?.requestEnd)
-    const id = known?.id ?? BigInt(request.header?.ID ?? request.ID)
+      (idHeader && wait.decodedRequest(data, idHeader.id)) ??
+      InternalRaftRequest.decode(data, idHeader?.requestEnd)
+    const id = idHeader?.id ?? BigInt(request.header?.ID ?? request.ID)
     try {
-      wait.resolve(id, this.#request(request, index))
-      this.#hasGrown ||= costOf(request) > 0
-      const tookMs = figures.applied(operationOf(request), true)
-      if (tookMs > slow.applyMs) slow.onApplied({ id, request, tookMs })
+      wait.resolve(id, this.#applyRequest(request, index))
+      this.#hasGrown ||= requestCost(request) > 0
+      const tookMs = stats.recordApply(operationName(request), true)
+      if (tookMs > slow.applyThresholdMs) slow.onApplied({ id, request, tookMs })
     } catch (error) {
       if (!(error instanceof EtcdError)) throw error
       wait.reject(id, error)
       // As etcd: what names a compacted revision was not refused.
-      const tookMs = figures.applied(operationOf(request), error.code === 'compacted')
-      if (tookMs > slow.applyMs) slow.onApplied({ id, request, tookMs, error: error.message })
+      const tookMs = stats.recordApply(operationName(request), error.code === 'compacted')
+      if (tookMs > slow.applyThresholdMs)
+        slow.onApplied({ id, request, tookMs, error: error.message })
     }
   }
 
-  #confChange(entry: Entry, isNew: boolean): void {
-    const { applyConfChange, wait } = this.#parts
-    const membership = isNew ? this.#parts.membership : this.#past
+  #applyConfChangeEntry(entry: Entry, isNew: boolean): void {
+    const { applyConfChange, wait } = this.#deps
+    const membership = isNew ? this.#deps.membership : this.#replayMembership
     const change = ConfChange.decode(entry.Data ?? Buffer.alloc(0))
     try {
       membership.check(change)
@@ -129,33 +137,33 @@ export class Applier {
     applyConfChange(change)
     membership.apply(change)
     if (!isNew) return
-    this.#parts.onConfChange(change)
+    this.#deps.onConfChange(change)
     wait.resolve(change.id, { kind: 'members', members: membership.list() })
   }
 
-  #request(request: InternalRaftRequest, index: number): Outcome {
-    const { figures, removeCompacted } = this.#parts
-    const applied = applyRequest(this.#parts, request, index)
-    if (applied === undefined) return this.#ofCluster(request)
+  #applyRequest(request: InternalRaftRequest, index: number): Outcome {
+    const { stats, removeCompacted } = this.#deps
+    const applied = applyRequest(this.#deps, request, index)
+    if (applied === undefined) return this.#applyClusterRequest(request)
     if (applied.kind === 'compaction') return { ...applied, removed: removeCompacted() }
-    if (applied.kind === 'leaseGrant') figures.leaseGranted(applied.ttlSeconds)
-    if (request.lease_revoke) figures.leasesRevoked.add()
+    if (applied.kind === 'leaseGrant') stats.recordLeaseGrant(applied.ttlSeconds)
+    if (request.lease_revoke) stats.leasesRevoked.add()
     return applied
   }
 
-  #ofCluster(request: InternalRaftRequest): Outcome {
-    const { membership } = this.#parts
+  #applyClusterRequest(request: InternalRaftRequest): Outcome {
+    const { membership } = this.#deps
     if (request.cluster_version_set) membership.agreedVersion = request.cluster_version_set.ver
     if (request.downgrade_info_set) {
       const { enabled, ver } = request.downgrade_info_set
       membership.downgrade = { enabled, targetVersion: enabled ? ver : '' }
     }
-    takePublished(request, membership)
-    return this.#done()
+    applyMemberAttributes(request, membership)
+    return this.#doneOutcome()
   }
 
-  #done(): Outcome {
-    return { kind: 'done', revision: this.#parts.store.revision }
+  #doneOutcome(): Outcome {
+    return { kind: 'done', revision: this.#deps.store.revision }
   }
 }
 
@@ -166,18 +174,26 @@ const idHeaderTags = [0xa2, 0x06, 0x08] as const
  * The id of an entry whose header has nothing else, as nearly all have, and where the request
  * before it ends. Undefined: the entry has to be decoded as a whole.
  */
-export function idBehind(data: Buffer): { id: bigint; requestEnd: number } | undefined {
+export function parseIdHeader(data: Buffer): { id: bigint; requestEnd: number } | undefined {
   const lengthEnd = varintEnd(data, 1, data.length)
-  const at = lengthEnd + readVarint(data, 1, lengthEnd)
+  const headerOffset = lengthEnd + readVarint(data, 1, lengthEnd)
   const [first, second, idTag] = idHeaderTags
-  if (data[at] !== first || data[at + 1] !== second || data[at + 3] !== idTag) return undefined
-  const end = varintEnd(data, at + 4, data.length)
+  if (
+    data[headerOffset] !== first ||
+    data[headerOffset + 1] !== second ||
+    data[headerOffset + 3] !== idTag
+  )
+    return undefined
+  const end = varintEnd(data, headerOffset + 4, data.length)
   if (end !== data.length || (data[0] as number) >= 0x80) return undefined
-  return { id: BigInt.asUintN(64, readVarint64(data, at + 4, end)), requestEnd: at }
+  return {
+    id: BigInt.asUintN(64, readVarint64(data, headerOffset + 4, end)),
+    requestEnd: headerOffset,
+  }
 }
 
 /** As etcd names it where it says how long applying takes. */
-function operationOf(request: InternalRaftRequest): string {
+function operationName(request: InternalRaftRequest): string {
   // The most frequent ones first.
   if (request.put) return 'Put'
   if (request.txn) return 'Txn'

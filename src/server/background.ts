@@ -7,18 +7,18 @@ import * as rpc from '../protocol/etcd/gen/rpc.js'
 import type { LeaseCheckpoint, Lessor } from '../storage/lease/lessor.js'
 import type { WatchHub } from '../storage/mvcc/watch-hub.js'
 import type { Outcome } from './apply.js'
-import { autoCompact } from './compactor.js'
-import { CompactionCheck, checkPeriodically, corruptionParts } from './corruption.js'
+import { startAutoCompaction } from './compactor.js'
+import { CompactionCheck, corruptionCheckDeps, runPeriodicCorruptionCheck } from './corruption.js'
 import { type Proposer, requestField } from './proposer.js'
-import type { ServiceParts } from './rpc/parts.js'
-import type { Wait } from './wait.js'
+import type { ServiceDeps } from './rpc/service-deps.js'
+import type { RequestWait } from './wait.js'
 
 export interface Cancellable {
   cancel(): void
 }
 
-interface BackgroundParts extends ServiceParts {
-  wait: Wait<Outcome>
+interface BackgroundDeps extends ServiceDeps {
+  wait: RequestWait<Outcome>
   /** Why a request with this deadline was not answered. */
   timeoutReason(deadlineMs: number): Error
   versions: Cancellable
@@ -27,96 +27,98 @@ interface BackgroundParts extends ServiceParts {
 /** How often requests that nobody answered are given up. */
 const expireIntervalMs = 500
 /** As etcd: how often watchers that are behind are told of what they missed. */
-const watcherSyncMs = 100
+const watcherSyncIntervalMs = 100
 /** As etcd: how often the leader looks after leases. */
-const leaseCheckMs = 500
+const leaseCheckIntervalMs = 500
 
-export function startBackground(parts: BackgroundParts): readonly Cancellable[] {
-  const { clock, wait, config, node, store, hub, leaderless, versions } = parts
+export function startBackground(deps: BackgroundDeps): readonly Cancellable[] {
+  const { clock, wait, config, node, store, hub, leaderless, versions } = deps
   const timers = [
-    clock.every(expireIntervalMs, () => wait.expire(clock.now(), parts.timeoutReason)),
-    clock.every(config.electionTimeoutMs, () => leaderless.look(node.leader !== 0n)),
-    syncRegularly(hub, clock),
+    clock.every(expireIntervalMs, () => wait.expire(clock.now(), deps.timeoutReason)),
+    clock.every(config.electionTimeoutMs, () => leaderless.check(node.leader !== 0n)),
+    startWatcherSync(hub, clock),
     versions,
-    revokeExpired(parts),
-    config.leaseCheckpoint ? checkpointLeases(parts) : undefined,
-    autoCompact(config, {
-      ...parts,
+    startLeaseExpiry(deps),
+    config.leaseCheckpoint ? startLeaseCheckpoints(deps) : undefined,
+    startAutoCompaction(config, {
+      ...deps,
       revision: () => store.revision,
       isLeader: () => node.isLeader,
-      compact: (revision) => compact(parts, revision),
+      compact: (revision) => compact(deps, revision),
     }),
-    ...startChecks(parts),
+    ...startCorruptionChecks(deps),
   ]
   return timers.filter((timer) => timer !== undefined)
 }
 
 /** The leader compares data, each way as often as it was told to. */
-function startChecks(parts: BackgroundParts): (Timer | undefined)[] {
-  const { config, node, store } = parts
-  const check = {
-    ...corruptionParts(parts),
+function startCorruptionChecks(deps: BackgroundDeps): (Timer | undefined)[] {
+  const { config, node, store } = deps
+  const checkDeps = {
+    ...corruptionCheckDeps(deps),
     linearizable: () => node.linearizable(),
-    alarm: (id: bigint) => raiseCorrupt(parts, id),
+    alarm: (id: bigint) => raiseCorruptAlarm(deps, id),
   }
-  const compactions = new CompactionCheck({
-    ...check,
+  const compactionCheck = new CompactionCheck({
+    ...checkDeps,
     compactionHashes: () => store.compactionHashes(),
   })
-  const compactionMs = config.compactHashCheck ? config.compactHashCheckTimeMs : 0
+  const compactionCheckIntervalMs = config.compactHashCheck ? config.compactHashCheckTimeMs : 0
   return [
-    leadRegularly(parts, config.corruptCheckTimeMs, () => checkPeriodically(check)),
-    leadRegularly(parts, compactionMs, () => compactions.run()),
+    runPeriodicallyAsLeader(deps, config.corruptCheckTimeMs, () =>
+      runPeriodicCorruptionCheck(checkDeps),
+    ),
+    runPeriodicallyAsLeader(deps, compactionCheckIntervalMs, () => compactionCheck.run()),
   ]
 }
 
 /** One after the other, and only while this member leads; 0 is never. */
-function leadRegularly(
-  { clock, node, log }: BackgroundParts,
+function runPeriodicallyAsLeader(
+  { clock, node, log }: BackgroundDeps,
   intervalMs: number,
-  work: () => Promise<void>,
+  task: () => Promise<void>,
 ): Timer | undefined {
   if (intervalMs <= 0) return undefined
-  let isWorking = false
+  let isRunning = false
   return clock.every(intervalMs, () => {
-    if (isWorking || !node.isLeader) return
-    isWorking = true
-    work()
+    if (isRunning || !node.isLeader) return
+    isRunning = true
+    task()
       .catch((error: Error) => log.warn('failed to check hash KV', { error: error.message }))
       .finally(() => {
-        isWorking = false
+        isRunning = false
       })
   })
 }
 
 /** Goes on while watchers are behind, with a turn for others after each round. */
-function syncRegularly(hub: WatchHub, clock: Clock): Cancellable {
-  let next: Timer | undefined
+function startWatcherSync(hub: WatchHub, clock: Clock): Cancellable {
+  let syncTimer: Timer | undefined
   let isCancelled = false
-  const soon = () => {
+  const scheduleSync = () => {
     if (isCancelled) return
-    next ??= clock.after(0, () => {
-      next = undefined
-      if (hub.sync()) soon()
+    syncTimer ??= clock.after(0, () => {
+      syncTimer = undefined
+      if (hub.sync()) scheduleSync()
     })
   }
-  hub.onBehind(soon)
-  const ticker = clock.every(watcherSyncMs, soon)
+  hub.onSyncNeeded(scheduleSync)
+  const ticker = clock.every(watcherSyncIntervalMs, scheduleSync)
   return {
     cancel() {
       isCancelled = true
       ticker.cancel()
-      next?.cancel()
+      syncTimer?.cancel()
     },
   }
 }
 
-function compact({ proposer }: BackgroundParts, revision: number): Promise<unknown> {
+function compact({ proposer }: BackgroundDeps, revision: number): Promise<unknown> {
   const request = rpc.CompactionRequest.encode({ revision: String(revision), physical: false })
   return proposer.propose(requestField.compaction, request.finish())
 }
 
-function raiseCorrupt({ proposer }: BackgroundParts, id: bigint): Promise<unknown> {
+function raiseCorruptAlarm({ proposer }: BackgroundDeps, id: bigint): Promise<unknown> {
   const request = rpc.AlarmRequest.encode({
     action: rpc.AlarmRequest_AlarmAction.ACTIVATE,
     memberID: id.toString(),
@@ -127,14 +129,14 @@ function raiseCorrupt({ proposer }: BackgroundParts, id: bigint): Promise<unknow
 
 /** As etcd: how many leases the leader takes on at a time. */
 const leasesPerCheck = 500
-const revocationsAtOnce = 16
+const concurrentRevocationsMax = 16
 
 /**
  * Ends leases whose time is over. Only the leader's clock counts, and even the leader only
  * proposes: a lease is gone when its revocation comes out of the log.
  */
-function revokeExpired(parts: ServiceParts): Timer {
-  const { lessor, auth, proposer, node, clock, log, figures } = parts
+function startLeaseExpiry(deps: ServiceDeps): Timer {
+  const { lessor, auth, proposer, node, clock, log, stats } = deps
   /** Proposed and not yet gone, so that a slow log is not asked twice. */
   const pending = new Set<bigint>()
   const revoke = async (id: bigint) => {
@@ -142,32 +144,37 @@ function revokeExpired(parts: ServiceParts): Timer {
     try {
       const revocation = rpc.LeaseRevokeRequest.encode({ ID: id.toString() })
       // Not as one that was a leader: the next one has given the lease more time.
-      const terms = { who: auth.rootIdentity, asLeader: true }
-      await proposer.propose(requestField.leaseRevoke, revocation.finish(), terms)
-      figures.leasesExpired.add()
+      await proposer.propose(requestField.leaseRevoke, revocation.finish(), {
+        identity: auth.rootIdentity,
+        asLeader: true,
+      })
+      stats.leasesExpired.add()
     } catch (error) {
       log.warn('failed to revoke lease', { 'lease-id': id.toString(16), error: String(error) })
     } finally {
       pending.delete(id)
     }
   }
-  return clock.every(leaseCheckMs, () => {
+  return clock.every(leaseCheckIntervalMs, () => {
     // Each proposal would be refused, and logged.
     if (node.isDiskFull) return
-    const room = revocationsAtOnce - pending.size
-    const due = lessor.expired(leasesPerCheck).filter((id) => !pending.has(id))
-    const queue = due.values()
-    for (let worker = 0; worker < room; worker++) void work(queue, revoke)
+    const freeSlots = concurrentRevocationsMax - pending.size
+    const expiredIds = lessor.takeExpired(leasesPerCheck).filter((id) => !pending.has(id))
+    const queue = expiredIds.values()
+    for (let worker = 0; worker < freeSlots; worker++) void runRevocationWorker(queue, revoke)
   })
 }
 
 /** Takes one id after the other from a queue shared with its fellows; revoke() never throws. */
-async function work(queue: Iterator<bigint>, revoke: (id: bigint) => Promise<void>): Promise<void> {
+async function runRevocationWorker(
+  queue: Iterator<bigint>,
+  revoke: (id: bigint) => Promise<void>,
+): Promise<void> {
   for (let next = queue.next(); !next.done; next = queue.next()) await revoke(next.value)
 }
 
-interface CheckpointParts {
-  lessor: Pick<Lessor, 'dueCheckpoints'>
+interface LeaseCheckpointDeps {
+  lessor: Pick<Lessor, 'takeDueCheckpoints'>
   proposer: Pick<Proposer, 'propose'>
   clock: Pick<Clock, 'every'>
   log: Log
@@ -178,29 +185,29 @@ interface CheckpointParts {
  * back, goes on from there instead of giving them all of it again. As in etcd this is done only
  * where it is asked for: it costs an entry of the log now and then.
  */
-export function checkpointLeases(parts: CheckpointParts): Timer {
-  let isUnderWay = false
-  const writeDue = async () => {
-    if (isUnderWay) return
-    isUnderWay = true
+export function startLeaseCheckpoints(deps: LeaseCheckpointDeps): Timer {
+  let isRunning = false
+  const writeDueCheckpoints = async () => {
+    if (isRunning) return
+    isRunning = true
     try {
       for (;;) {
-        const due = parts.lessor.dueCheckpoints()
-        if (due.length === 0) return
-        await writeCheckpoints(parts, due)
+        const dueCheckpoints = deps.lessor.takeDueCheckpoints()
+        if (dueCheckpoints.length === 0) return
+        await writeLeaseCheckpoints(deps, dueCheckpoints)
       }
     } catch (error) {
-      parts.log.warn('failed to checkpoint leases', { error: String(error) })
+      deps.log.warn('failed to checkpoint leases', { error: String(error) })
     } finally {
-      isUnderWay = false
+      isRunning = false
     }
   }
-  return parts.clock.every(leaseCheckMs, () => void writeDue())
+  return deps.clock.every(leaseCheckIntervalMs, () => void writeDueCheckpoints())
 }
 
 /** Resolves when they are applied here. @throws EtcdError as Proposer.propose() */
-export async function writeCheckpoints(
-  { proposer }: Pick<CheckpointParts, 'proposer'>,
+export async function writeLeaseCheckpoints(
+  { proposer }: Pick<LeaseCheckpointDeps, 'proposer'>,
   checkpoints: readonly LeaseCheckpoint[],
 ): Promise<void> {
   const request = LeaseCheckpointRequest.encode({

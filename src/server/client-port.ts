@@ -3,11 +3,15 @@
 // and Prometheus, on --listen-metrics-urls.
 
 import type { Clock } from '../platform/clock.js'
-import { type HttpListener, type HttpService, listenHttp } from '../protocol/grpc/server/http1.js'
+import {
+  type HttpListener,
+  type HttpListenerOptions,
+  listenHttp,
+} from '../protocol/grpc/server/http1.js'
 import {
   type GrpcServer,
   type Handler,
-  type ListenAt,
+  type ListenTarget,
   newGrpcServer,
   type OpenCounts,
   type ServerKeepalive,
@@ -17,19 +21,19 @@ import { RpcError, Status } from '../protocol/grpc/status.js'
 import {
   ConfigError,
   type ListenAddress,
-  listenAddress,
+  parseListenAddress,
   requestOverheadBytes,
   type ServerConfig,
 } from './config.js'
-import { type HttpParts, handleHttp, handleMetrics, takeUpgrade } from './http/handler.js'
+import { type HttpDeps, handleHttp, handleMetrics, tryHandleUpgrade } from './http/handler.js'
 import { CallMetrics } from './metrics/calls.js'
-import { registerMember } from './metrics/member.js'
-import type { Metrics, Sample } from './metrics/registry.js'
-import type { ServiceParts } from './rpc/parts.js'
-import { services } from './rpc/services.js'
+import { registerMemberMetrics } from './metrics/member.js'
+import type { MetricsRegistry, Sample } from './metrics/registry.js'
+import type { ServiceDeps } from './rpc/service-deps.js'
+import { newServiceHandlers } from './rpc/services.js'
 
 /** What a program that embeds the server puts around it. */
-export interface Surroundings {
+export interface EmbedOptions {
   /** Stands in front of the handler of each method. */
   wrap?(path: string, handler: Handler): Handler
   /** Time of connections and deadlines, when it is not the member's. */
@@ -47,10 +51,10 @@ export interface Surroundings {
 const stopGraceMsDefault = 500
 
 /** What etcd's gateway says last to a client that is told of events, when its server has gone. */
-const serverStops = new RpcError(Status.unavailable, 'error reading from server: EOF')
+const serverStoppedError = new RpcError(Status.unavailable, 'error reading from server: EOF')
 
 /** As etcd, which takes zero for what its library does by default, not for never. */
-function keepalive(config: ServerConfig): ServerKeepalive {
+function keepaliveOptions(config: ServerConfig): ServerKeepalive {
   const { grpcKeepaliveMinTimeMs: min, grpcKeepaliveIntervalMs: interval } = config
   const { grpcKeepaliveTimeoutMs: timeout } = config
   const isSet = interval > 0 && timeout > 0
@@ -65,49 +69,49 @@ function keepalive(config: ServerConfig): ServerKeepalive {
 export class ClientPort {
   /** The methods as they are, without what was put around them. */
   readonly methods: ReadonlyMap<string, Handler>
-  readonly #service: ServiceParts
+  readonly #service: ServiceDeps
   readonly #isBackground: boolean
   readonly #grpc: GrpcServer
-  readonly #http: HttpParts
+  readonly #http: HttpDeps
   readonly #httpListeners: HttpListener[] = []
-  readonly #served: { address: string; traffic: string; isTls: boolean }[] = []
+  readonly #servedAddresses: { address: string; traffic: string; isTls: boolean }[] = []
   readonly #stopGraceMs: number
   readonly #stopping = new AbortController()
 
-  constructor(service: ServiceParts, metrics: Metrics, around: Surroundings) {
+  constructor(service: ServiceDeps, metrics: MetricsRegistry, options: EmbedOptions) {
     const { config, log } = service
-    const clock = around.networkClock ?? service.clock
+    const clock = options.networkClock ?? service.clock
     const isExtensive = config.metrics === 'extensive'
     const calls = new CallMetrics(metrics, service, { isExtensive })
-    registerMember(metrics, service)
-    const { wrap = (_path, handler) => handler } = around
-    this.methods = services(service)
+    registerMemberMetrics(metrics, service)
+    const { wrap = (_path, handler) => handler } = options
+    this.methods = newServiceHandlers(service)
     const handlers = new Map(
       [...this.methods].map(([path, handler]) => {
-        return [path, calls.counted(path, wrap(path, handler))] as const
+        return [path, calls.instrument(path, wrap(path, handler))] as const
       }),
     )
     this.#service = service
-    this.#isBackground = around.isBackground ?? false
-    this.#stopGraceMs = around.stopGraceMs ?? stopGraceMsDefault
-    const parts = {
+    this.#isBackground = options.isBackground ?? false
+    this.#stopGraceMs = options.stopGraceMs ?? stopGraceMsDefault
+    const httpDeps = {
       service,
       handlers,
       metrics,
       clock,
       stopping: this.#stopping.signal,
     }
-    this.#http = { ...parts, ...healthMetrics(metrics) }
-    const isHttpApart = config.listenClientHttpUrls.length > 0
+    this.#http = { ...httpDeps, ...registerHealthMetrics(metrics) }
+    const hasSeparateHttpUrls = config.listenClientHttpUrls.length > 0
     this.#grpc = newGrpcServer({
       handlers,
-      ...(!isHttpApart && {
+      ...(!hasSeparateHttpUrls && {
         http1: (request, response) => handleHttp(this.#http, request, response),
-        upgrade: (request, socket, head) => takeUpgrade(this.#http, request, socket, head),
+        upgrade: (request, socket, head) => tryHandleUpgrade(this.#http, request, socket, head),
       }),
       receiveMaxBytes: config.maxRequestBytes + requestOverheadBytes,
       maxConcurrentStreams: config.maxConcurrentStreams,
-      keepalive: keepalive(config),
+      keepalive: keepaliveOptions(config),
       log,
       clock,
     })
@@ -117,25 +121,25 @@ export class ClientPort {
   async listen(tls: ServerTls | undefined): Promise<string[]> {
     const { listenClientUrls, listenClientHttpUrls, listenMetricsUrls } = this.#service.config
     const endpoints: string[] = []
-    const shared = listenClientUrls.find((url) => listenClientHttpUrls.includes(url))
-    if (shared !== undefined) {
+    const sharedUrl = listenClientUrls.find((url) => listenClientHttpUrls.includes(url))
+    if (sharedUrl !== undefined) {
       const flags = '--listen-client-urls and --listen-client-http-urls'
-      throw new ConfigError(`cannot bind both ${flags} on the same url ${shared}`)
+      throw new ConfigError(`cannot bind both ${flags} on the same url ${sharedUrl}`)
     }
-    for (const address of addresses(listenClientUrls)) {
+    for (const address of groupByAddress(listenClientUrls)) {
       const flag = '--listen-client-urls'
-      const { port } = await named(flag, this.#grpc.listen(listenAt(address, flag, tls)))
+      const { port } = await withFlagError(flag, this.#grpc.listen(toListenAt(address, flag, tls)))
       endpoints.push(...address.urls.map((url) => url.replace(/:0\/?$/, `:${port}`)))
-      this.#note(address, port, listenClientHttpUrls.length > 0 ? 'grpc' : 'grpc+http')
+      this.#recordAddress(address, port, listenClientHttpUrls.length > 0 ? 'grpc' : 'grpc+http')
     }
-    for (const address of addresses(listenClientHttpUrls)) {
+    for (const address of groupByAddress(listenClientHttpUrls)) {
       const port = await this.#listenHttp('--listen-client-http-urls', address, tls, {
         onRequest: handleHttp.bind(undefined, this.#http),
-        http1: { onUpgrade: takeUpgrade.bind(undefined, this.#http) },
+        http1: { onUpgrade: tryHandleUpgrade.bind(undefined, this.#http) },
       })
-      this.#note(address, port, 'http')
+      this.#recordAddress(address, port, 'http')
     }
-    for (const address of addresses(listenMetricsUrls)) {
+    for (const address of groupByAddress(listenMetricsUrls)) {
       await this.#listenHttp('--listen-metrics-urls', address, tls, {
         onRequest: handleMetrics.bind(undefined, this.#http),
       })
@@ -151,8 +155,8 @@ export class ClientPort {
   }
 
   /** What etcd says last when it starts, and start scripts wait for. */
-  tellAddresses(): void {
-    for (const { address, traffic, isTls } of this.#served) {
+  logAddresses(): void {
+    for (const { address, traffic, isTls } of this.#servedAddresses) {
       const msg = isTls
         ? 'serving client traffic securely'
         : 'serving client traffic insecurely; this is strongly discouraged!'
@@ -162,32 +166,35 @@ export class ClientPort {
 
   /** Breaks every connection; clients may come again at once. */
   dropConnections(): void {
-    this.#grpc.cutConnections()
-    for (const listener of this.#httpListeners) listener.cut()
+    this.#grpc.destroyConnections()
+    for (const listener of this.#httpListeners) listener.destroyConnections()
   }
 
   async close(): Promise<void> {
-    this.#stopping.abort(serverStops)
+    this.#stopping.abort(serverStoppedError)
     const closing = this.#httpListeners.map((listener) => listener.close(this.#stopGraceMs))
     await Promise.all([this.#grpc.close(this.#stopGraceMs), ...closing])
   }
 
-  #note({ at, isTls, isPlain }: Address, port: number, traffic: string): void {
+  #recordAddress({ at, isTls, isPlain }: AddressGroup, port: number, traffic: string): void {
     const address = 'path' in at ? at.path : `${at.host}:${port}`
-    if (isPlain) this.#served.push({ address, traffic, isTls: false })
-    if (isTls) this.#served.push({ address, traffic, isTls: true })
+    if (isPlain) this.#servedAddresses.push({ address, traffic, isTls: false })
+    if (isTls) this.#servedAddresses.push({ address, traffic, isTls: true })
   }
 
   async #listenHttp(
     flag: string,
-    address: Address,
+    address: AddressGroup,
     tls: ServerTls | undefined,
-    service: Omit<HttpService, 'clock' | 'log'>,
+    service: Omit<HttpListenerOptions, 'clock' | 'log'>,
   ): Promise<number> {
     const { log } = this.#service
     const { clock } = this.#http
-    const where = listenAt(address, flag, tls)
-    const listener = await named(flag, listenHttp(where, { ...service, clock, log }))
+    const listenerOptions = toListenAt(address, flag, tls)
+    const listener = await withFlagError(
+      flag,
+      listenHttp(listenerOptions, { ...service, clock, log }),
+    )
     this.#httpListeners.push(listener)
     log.info('serving http', { flag, urls: address.urls, port: listener.port })
     return listener.port
@@ -195,7 +202,7 @@ export class ClientPort {
 }
 
 /** A port that is taken is a mistake in the flag. @throws ConfigError */
-async function named<T>(flag: string, listening: Promise<T>): Promise<T> {
+async function withFlagError<T>(flag: string, listening: Promise<T>): Promise<T> {
   try {
     return await listening
   } catch (error) {
@@ -204,63 +211,65 @@ async function named<T>(flag: string, listening: Promise<T>): Promise<T> {
 }
 
 /** What the health checks gave last, and how often they gave what. */
-function healthMetrics(metrics: Metrics): Pick<HttpParts, 'noteCheck' | 'noteHealth'> {
-  const healths = { good: 0, bad: 0 }
-  metrics.read({
-    etcd_server_health_success: () => healths.good,
-    etcd_server_health_failures: () => healths.bad,
+function registerHealthMetrics(
+  metrics: MetricsRegistry,
+): Pick<HttpDeps, 'noteCheck' | 'noteHealth'> {
+  const healthCounts = { good: 0, bad: 0 }
+  metrics.register({
+    etcd_server_health_success: () => healthCounts.good,
+    etcd_server_health_failures: () => healthCounts.bad,
   })
-  const last = new Map<string, Sample>()
+  const lastResults = new Map<string, Sample>()
   const counts = new Map<string, Sample>()
-  metrics.read({
-    etcd_server_healthcheck: () => last.values(),
+  metrics.register({
+    etcd_server_healthcheck: () => lastResults.values(),
     etcd_server_healthchecks_total: () => counts.values(),
   })
-  const noteCheck: HttpParts['noteCheck'] = ({ type, name, isGood }) => {
+  const noteCheck: HttpDeps['noteCheck'] = ({ type, name, isGood }) => {
     const status = isGood ? 'success' : 'error'
     const key = `${type} ${name} ${status}`
-    last.set(`${type} ${name}`, [{ type, name }, Number(isGood)])
+    lastResults.set(`${type} ${name}`, [{ type, name }, Number(isGood)])
     counts.set(key, [{ type, name, status }, (counts.get(key)?.[1] ?? 0) + 1])
   }
-  return { noteCheck, noteHealth: (isGood) => void healths[isGood ? 'good' : 'bad']++ }
+  return { noteCheck, noteHealth: (isGood) => void healthCounts[isGood ? 'good' : 'bad']++ }
 }
 
 /** Where URLs lead that have an address in common: http and https may share a port. */
-interface Address {
+interface AddressGroup {
   at: ListenAddress['at']
   urls: readonly string[]
   isTls: boolean
   isPlain: boolean
 }
 
-function addresses(urls: readonly string[]): Address[] {
-  const found = new Map<string, Address>()
+function groupByAddress(urls: readonly string[]): AddressGroup[] {
+  const groups = new Map<string, AddressGroup>()
   for (const url of urls) {
-    const { at, isTls } = listenAddress(url)
+    const { at, isTls } = parseListenAddress(url)
     // Each URL with port 0 gets a port of its own.
-    const key = 'port' in at && at.port === 0 ? `${found.size}` : JSON.stringify(at)
-    const before = found.get(key)
-    found.set(key, {
+    const key = 'port' in at && at.port === 0 ? `${groups.size}` : JSON.stringify(at)
+    const existing = groups.get(key)
+    groups.set(key, {
       at,
-      urls: [...(before?.urls ?? []), url],
-      isTls: isTls || before?.isTls === true,
-      isPlain: !isTls || before?.isPlain === true,
+      urls: [...(existing?.urls ?? []), url],
+      isTls: isTls || existing?.isTls === true,
+      isPlain: !isTls || existing?.isPlain === true,
     })
   }
-  return [...found.values()]
+  return [...groups.values()]
 }
 
 /** As etcd says it. */
-const metricsNeed =
+const metricsTlsRequired =
   'client TLS key/cert (--cert-file, --key-file) must be provided for metrics secure url'
 
 /** @throws ConfigError */
-function listenAt(address: Address, flag: string, tls: ServerTls | undefined): ListenAt {
+function toListenAt(address: AddressGroup, flag: string, tls: ServerTls | undefined): ListenTarget {
   const { at, urls, isTls, isPlain } = address
   if (!isTls) return at
-  if (tls !== undefined) return { ...at, tls, isPlainToo: isPlain }
-  const url = urls.find((each) => listenAddress(each).isTls)
-  const need =
-    flag === '--listen-metrics-urls' ? metricsNeed : 'TLS needs --cert-file and --key-file'
-  throw new ConfigError(`${flag}: ${need}, or --auto-tls: ${url}`)
+  if (tls !== undefined) return { ...at, tls, allowsPlaintext: isPlain }
+  const url = urls.find((each) => parseListenAddress(each).isTls)
+  const requirement =
+    flag === '--listen-metrics-urls' ? metricsTlsRequired : 'TLS needs --cert-file and --key-file'
+  throw new ConfigError(`${flag}: ${requirement}, or --auto-tls: ${url}`)
 }

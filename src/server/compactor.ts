@@ -4,62 +4,58 @@
 
 import type { Clock, Timer } from '../platform/clock.js'
 import type { Log, LogFields } from '../platform/log.js'
-import { millisecondsText } from '../protocol/etcd/duration.js'
+import { formatMilliseconds } from '../protocol/etcd/duration.js'
 import { EtcdError } from '../protocol/etcd/rpc-errors.js'
 import type { Store } from '../storage/mvcc/store.js'
 import type { ServerConfig } from './config.js'
-import type { Figures } from './metrics/figures.js'
+import type { MemberStats } from './metrics/member-stats.js'
 import type { Platform } from './platform.js'
 
 /** Rest between two slices of removal, about a millisecond of work each. */
 const slicePauseMs = 2
 
 /** What a removal takes, and how much goes. */
-type RemovalFigures = Pick<
-  Figures,
+type RemovalStats = Pick<
+  MemberStats,
   'compactedRecords' | 'compactionMs' | 'compactionSliceMs' | 'lastCompactionSeconds'
 >
 
-export class Remover {
+export class CompactionRemover {
   readonly #store: Store
   readonly #clock: Clock
   readonly #log: Log
-  readonly #figures: RemovalFigures
+  readonly #stats: RemovalStats
   #running: Promise<void> | undefined
 
-  constructor(
-    store: Store,
-    { clock, log }: Pick<Platform, 'clock' | 'log'>,
-    figures: RemovalFigures,
-  ) {
+  constructor(store: Store, { clock, log }: Pick<Platform, 'clock' | 'log'>, stats: RemovalStats) {
     this.#store = store
     this.#clock = clock
     this.#log = log
-    this.#figures = figures
+    this.#stats = stats
   }
 
   /** Resolves when everything that compactions so far have let go is gone. */
   remove(): Promise<void> {
-    const before = this.#running ?? Promise.resolve()
-    const running = before.then(() => this.#removeSlices())
+    const previous = this.#running ?? Promise.resolve()
+    const running = previous.then(() => this.#removeSlices())
     this.#running = running
     return running
   }
 
   async #removeSlices(): Promise<void> {
     const startedMs = this.#clock.now()
-    const before = this.#figures.compactedRecords.value
+    const removedBefore = this.#stats.compactedRecords.value
     const steps = this.#store.compactionSteps()
     while (!this.#removeSlice(steps)) {
       await new Promise<void>((resolve) => this.#clock.after(slicePauseMs, resolve))
     }
     const tookMs = this.#clock.now() - startedMs
-    this.#figures.compactionMs.observe(tookMs)
-    this.#figures.lastCompactionSeconds = this.#clock.wall() / 1000
+    this.#stats.compactionMs.observe(tookMs)
+    this.#stats.lastCompactionSeconds = this.#clock.wall() / 1000
     this.#log.info('finished scheduled compaction', {
       'compact-revision': this.#store.finishedCompactRevision,
-      took: millisecondsText(tookMs),
-      'number-of-keys-compacted': this.#figures.compactedRecords.value - before,
+      took: formatMilliseconds(tookMs),
+      'number-of-keys-compacted': this.#stats.compactedRecords.value - removedBefore,
       hash: this.#store.compactionHashes().at(-1)?.hash,
     })
   }
@@ -67,10 +63,10 @@ export class Remover {
   /** True: that was the last one. Nothing is written meanwhile, so what is missing was removed. */
   #removeSlice(steps: Iterator<void, void>): boolean {
     const startedMs = this.#clock.now()
-    const before = this.#store.recordCount
+    const recordCountBefore = this.#store.recordCount
     const { done = false } = steps.next()
-    this.#figures.compactedRecords.add(before - this.#store.recordCount)
-    this.#figures.compactionSliceMs.observe(this.#clock.now() - startedMs)
+    this.#stats.compactedRecords.add(recordCountBefore - this.#store.recordCount)
+    this.#stats.compactionSliceMs.observe(this.#clock.now() - startedMs)
     return done
   }
 }
@@ -79,9 +75,9 @@ const hourMs = 60 * 60 * 1000
 /** In revision mode: how often the leader looks. */
 const revisionIntervalMs = 5 * 60 * 1000
 /** Readings kept for each compaction of the periodic mode. */
-const readingsPerInterval = 10
+const samplesPerInterval = 10
 
-interface AutoCompactorParts {
+interface AutoCompactorDeps {
   clock: Clock
   log: Log
   revision(): number
@@ -90,51 +86,61 @@ interface AutoCompactorParts {
 }
 
 /** Compacts by the configured rule until cancelled; undefined when it is off. */
-export function autoCompact(
+export function startAutoCompaction(
   config: Pick<ServerConfig, 'autoCompactionMode' | 'autoCompactionRetention'>,
-  parts: AutoCompactorParts,
+  deps: AutoCompactorDeps,
 ): Timer | undefined {
   const { autoCompactionMode: mode, autoCompactionRetention: retention } = config
   if (retention <= 0) return undefined
-  return mode === 'revision' ? byCount(retention, parts) : byAge(retention, parts)
+  return mode === 'revision'
+    ? startRevisionCompactor(retention, deps)
+    : startPeriodicCompactor(retention, deps)
 }
 
-function byCount(retained: number, parts: AutoCompactorParts): Timer {
-  const run = compactions('revision', { 'revision-compaction-retention': retained }, parts)
-  return parts.clock.every(revisionIntervalMs, () => run(parts.revision() - retained))
+function startRevisionCompactor(retainedRevisions: number, deps: AutoCompactorDeps): Timer {
+  const compactTo = newCompactionRunner(
+    'revision',
+    { 'revision-compaction-retention': retainedRevisions },
+    deps,
+  )
+  return deps.clock.every(revisionIntervalMs, () => compactTo(deps.revision() - retainedRevisions))
 }
 
 /** Keeps what is younger than `retentionMs`, compacting at most once an hour. */
-function byAge(retentionMs: number, parts: AutoCompactorParts): Timer {
+function startPeriodicCompactor(retentionMs: number, deps: AutoCompactorDeps): Timer {
   const intervalMs = Math.min(retentionMs, hourMs)
-  const readingMs = intervalMs / readingsPerInterval
-  const keptReadings = Math.ceil(retentionMs / readingMs)
-  const run = compactions('periodic', { 'compact-period': millisecondsText(retentionMs) }, parts)
-  const readings: number[] = []
-  let sinceCompaction = 0
-  return parts.clock.every(readingMs, () => {
-    readings.push(parts.revision())
-    sinceCompaction++
-    if (readings.length <= keptReadings) return
-    const old = readings.shift() ?? 0
-    if (sinceCompaction < readingsPerInterval) return
-    sinceCompaction = 0
-    run(old)
+  const sampleIntervalMs = intervalMs / samplesPerInterval
+  const retainedSamples = Math.ceil(retentionMs / sampleIntervalMs)
+  const compactTo = newCompactionRunner(
+    'periodic',
+    { 'compact-period': formatMilliseconds(retentionMs) },
+    deps,
+  )
+  const revisionSamples: number[] = []
+  let samplesSinceCompaction = 0
+  return deps.clock.every(sampleIntervalMs, () => {
+    revisionSamples.push(deps.revision())
+    samplesSinceCompaction++
+    if (revisionSamples.length <= retainedSamples) return
+    const oldestSample = revisionSamples.shift() ?? 0
+    if (samplesSinceCompaction < samplesPerInterval) return
+    samplesSinceCompaction = 0
+    compactTo(oldestSample)
   })
 }
 
 /** Compacts up to the revision that it is called with, unless it did so before. */
-function compactions(
+function newCompactionRunner(
   mode: ServerConfig['autoCompactionMode'],
   settings: LogFields,
-  { isLeader, compact, log }: AutoCompactorParts,
+  { isLeader, compact, log }: AutoCompactorDeps,
 ): (revision: number) => void {
-  let last = 0
+  let lastRevision = 0
   return (revision) => {
-    if (!isLeader() || revision <= 0 || revision === last) return
+    if (!isLeader() || revision <= 0 || revision === lastRevision) return
     const fields = { revision, ...settings }
     const onDone = () => {
-      last = revision
+      lastRevision = revision
       log.info(`completed auto ${mode} compaction`, fields)
     }
     log.info(`starting auto ${mode} compaction`, fields)

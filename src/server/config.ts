@@ -1,7 +1,7 @@
 // config.ts: what one member is told when it starts, checked as a whole: what settings.ts has.
 // Pure: gives a configuration that can work, or a ConfigError with etcd's text where etcd has one.
-import { millisecondsText } from '../protocol/etcd/duration.js'
-import { type MemberUrl, MemberUrlError, memberUrl } from '../protocol/etcd/member-url.js'
+import { formatMilliseconds } from '../protocol/etcd/duration.js'
+import { type MemberUrl, MemberUrlError, parseMemberUrl } from '../protocol/etcd/member-url.js'
 import { InitialClusterError, initialMembers } from '../storage/initial-cluster.js'
 import type { MemberRecord } from '../storage/schema.js'
 import type { Setting } from './setting.js'
@@ -29,15 +29,15 @@ export const requestOverheadBytes = 512 * 1024
  * URLs from those listened on.
  * @throws ConfigError
  */
-export function serverConfig(given: Partial<ServerConfig>): ServerConfig {
-  const name = given.name ?? defaultConfig.name
-  const peerUrls = given.initialAdvertisePeerUrls ?? defaultConfig.initialAdvertisePeerUrls
-  const config = settled({
+export function serverConfig(overrides: Partial<ServerConfig>): ServerConfig {
+  const name = overrides.name ?? defaultConfig.name
+  const peerUrls = overrides.initialAdvertisePeerUrls ?? defaultConfig.initialAdvertisePeerUrls
+  const config = normalizeConfig({
     ...defaultConfig,
     dataDir: `${name}.etcd`,
     initialCluster: peerUrls.map((url) => `${name}=${url}`).join(','),
-    advertiseClientUrls: given.listenClientUrls ?? defaultConfig.advertiseClientUrls,
-    ...given,
+    advertiseClientUrls: overrides.listenClientUrls ?? defaultConfig.advertiseClientUrls,
+    ...overrides,
   })
   checkTiming(config)
   if (config.leaseCheckpointPersist && !config.leaseCheckpoint) {
@@ -45,7 +45,7 @@ export function serverConfig(given: Partial<ServerConfig>): ServerConfig {
       'enabling feature gate LeaseCheckpointPersist requires enabling feature gate LeaseCheckpoint',
     )
   }
-  if (config.dataDir === undefined && firstMembers(config).length > 1) {
+  if (config.dataDir === undefined && initialClusterMembers(config).length > 1) {
     throw new ConfigError(
       '--data-dir is empty: such a member keeps nothing on disk, and has to be alone',
     )
@@ -57,14 +57,14 @@ export function serverConfig(given: Partial<ServerConfig>): ServerConfig {
 const progressIntervalMinMs = 100
 
 /** @throws ConfigError */
-function settled(given: ServerConfig): ServerConfig {
+function normalizeConfig(rawConfig: ServerConfig): ServerConfig {
   const entries = Object.entries(settings).map(([name, setting]) => {
-    const value = given[name as keyof ServerConfig] // the table's names are those of the type
+    const value = rawConfig[name as keyof ServerConfig] // the table's names are those of the type
     if (setting.isZeroDefault && Number(value) <= 0) return [name, setting.value]
-    const isUrls = setting.kind === 'urls' || (name === 'cors' && String(value) !== '*')
-    return [name, isUrls ? checkedUrls(setting, value as readonly string[]) : value]
+    const isUrlList = setting.kind === 'urls' || (name === 'cors' && String(value) !== '*')
+    return [name, isUrlList ? normalizeUrls(setting, value as readonly string[]) : value]
   })
-  const config: ServerConfig = { ...given, ...Object.fromEntries(entries) }
+  const config: ServerConfig = { ...rawConfig, ...Object.fromEntries(entries) }
   const { watchProgressNotifyIntervalMs: interval, maxRequestBytes } = config
   config.watchProgressNotifyIntervalMs = Math.max(interval, progressIntervalMinMs)
   if (maxRequestBytes <= 0) throw new ConfigError('--max-request-bytes=0 lets no request through')
@@ -79,10 +79,10 @@ export interface ListenAddress {
 }
 
 /** @throws ConfigError on a URL that etcd refuses, and on one that cannot be listened at */
-export function listenAddress(typed: string): ListenAddress {
+export function parseListenAddress(rawUrl: string): ListenAddress {
   // Copied from a browser a URL ends with a slash, which etcd refuses.
-  const url = typed.trim().replace(/^(https?:\/\/[^/]+)\/$/i, '$1')
-  const { scheme, host, port } = checkedUrl(url)
+  const url = rawUrl.trim().replace(/^(https?:\/\/[^/]+)\/$/i, '$1')
+  const { scheme, host, port } = parseUrl(url)
   const isTls = scheme === 'https' || scheme === 'unixs'
   if (scheme.startsWith('unix')) {
     return { url, isTls, at: { path: url.replace(/^\w+:(\/\/)?/, '') } }
@@ -91,9 +91,9 @@ export function listenAddress(typed: string): ListenAddress {
   return { url, isTls, at: { host, port: Number(port) } }
 }
 
-function checkedUrl(url: string): MemberUrl {
+function parseUrl(url: string): MemberUrl {
   try {
-    return memberUrl(url)
+    return parseMemberUrl(url)
   } catch (error) {
     if (!(error instanceof MemberUrlError)) throw error
     throw new ConfigError(error.message, { cause: error })
@@ -101,7 +101,7 @@ function checkedUrl(url: string): MemberUrl {
 }
 
 /** The members that a new cluster begins with, by ascending id. @throws ConfigError */
-export function firstMembers(config: ServerConfig): MemberRecord[] {
+export function initialClusterMembers(config: ServerConfig): MemberRecord[] {
   try {
     return initialMembers({
       name: config.name,
@@ -115,10 +115,10 @@ export function firstMembers(config: ServerConfig): MemberRecord[] {
   }
 }
 
-function checkedUrls({ flag, isEmptyDefault }: Setting, urls: readonly string[]): string[] {
+function normalizeUrls({ flag, isEmptyDefault }: Setting, urls: readonly string[]): string[] {
   if (urls.length === 0 && isEmptyDefault) throw new ConfigError(`--${flag} needs at least one URL`)
   try {
-    return urls.map((url) => listenAddress(url).url)
+    return urls.map((url) => parseListenAddress(url).url)
   } catch (error) {
     throw new ConfigError(`--${flag}: ${(error as Error).message}`, { cause: error })
   }
@@ -127,8 +127,8 @@ function checkedUrls({ flag, isEmptyDefault }: Setting, urls: readonly string[])
 function checkTiming(config: ServerConfig): void {
   const { heartbeatIntervalMs, electionTimeoutMs, compactHashCheckTimeMs } = config
   if (compactHashCheckTimeMs <= 0) {
-    const given = millisecondsText(compactHashCheckTimeMs)
-    throw new ConfigError(`--compact-hash-check-time must be >0 (set to ${given})`)
+    const valueText = formatMilliseconds(compactHashCheckTimeMs)
+    throw new ConfigError(`--compact-hash-check-time must be >0 (set to ${valueText})`)
   }
   if (heartbeatIntervalMs <= 0) {
     throw new ConfigError(`--heartbeat-interval must be >0 (set to ${heartbeatIntervalMs}ms)`)

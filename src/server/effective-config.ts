@@ -3,7 +3,7 @@
 import { availableParallelism, cpus } from 'node:os'
 import type { Files } from '../platform/files.js'
 import type { LogFields, LogValue } from '../platform/log.js'
-import { millisecondsText } from '../protocol/etcd/duration.js'
+import { formatMilliseconds } from '../protocol/etcd/duration.js'
 import { etcdVersion, tsctlVersion } from '../protocol/etcd/version.js'
 import { parseSegmentName } from '../storage/wal/segment.js'
 import { defaultQuotaBytes } from './config.js'
@@ -14,17 +14,17 @@ export async function effectiveConfig(config: ServerConfig, files: Files): Promi
   const { dataDir = '', walDir = '' } = config
   const memberDir = dataDir === '' ? '' : `${dataDir}/member`
   return {
-    ...machine(),
-    'member-initialized': await hasLog(walDir || `${memberDir}/wal`, files),
+    ...hostFields(),
+    'member-initialized': await hasWal(walDir || `${memberDir}/wal`, files),
     'wal-dir-dedicated': walDir,
     'member-dir': memberDir,
-    ...Object.fromEntries(Object.entries(settings).flatMap(logged(config))),
+    ...Object.fromEntries(Object.entries(settings).flatMap(toLogEntries(config))),
     'quota-backend-bytes': config.quotaBackendBytes || defaultQuotaBytes,
     'v2-deprecation': 'write-only', // nothing of the API of etcd 2 is there to be read
   }
 }
 
-function machine(): LogFields {
+function hostFields(): LogFields {
   const { version, platform, arch } = process
   return {
     'etcd-version': etcdVersion,
@@ -37,22 +37,26 @@ function machine(): LogFields {
   }
 }
 
-const logged =
+const toLogEntries =
   (config: ServerConfig) =>
   ([name, { flag, kind, log }]: [string, Setting]): [string, LogValue][] => {
     if (log === undefined) return []
     const value = config[name as keyof ServerConfig] as LogValue // no kind of object is logged
-    return [[log === true ? flag : log, loggedValue(kind, value, config) ?? '']]
+    return [[log === true ? flag : log, formatSettingValue(kind, value, config) ?? '']]
   }
 
-function loggedValue(kind: Setting['kind'], value: LogValue, config: ServerConfig): LogValue {
+function formatSettingValue(
+  kind: Setting['kind'],
+  value: LogValue,
+  config: ServerConfig,
+): LogValue {
   if (kind === 'retention' && config.autoCompactionMode === 'revision') return String(value)
-  const isTime = kind === 'ms' || kind === 'duration' || kind === 'retention'
-  return isTime ? millisecondsText(Number(value)) : value
+  const isDuration = kind === 'ms' || kind === 'duration' || kind === 'retention'
+  return isDuration ? formatMilliseconds(Number(value)) : value
 }
 
 /** A directory that cannot be read ends the start a little later, with its reason. */
-async function hasLog(walDir: string, files: Files): Promise<boolean> {
+async function hasWal(walDir: string, files: Files): Promise<boolean> {
   const names = await files.list(walDir).catch(() => [])
   return names.some((name) => parseSegmentName(name) !== undefined)
 }

@@ -13,15 +13,15 @@ import type { LeaseCheckpoint, Lessor } from '../storage/lease/lessor.js'
 import type { Store } from '../storage/mvcc/store.js'
 import type { Membership } from './membership/membership.js'
 import type { Node } from './node.js'
-import { type AskOptions, leaseTimeToLive, renewLease } from './peer/client.js'
+import { leaseTimeToLive, type PeerRequestOptions, renewLease } from './peer/client.js'
 import type { LeaseTtl } from './peer/transport.js'
 
 /** As etcd: between two questions to a leader. */
-const askAgainMs = 50
+const retryDelayMs = 50
 /** Beyond an election timeout: who is silent for longer leads no more. */
-const askMarginMs = 1_000
+const forwardTimeoutMarginMs = 1_000
 
-interface LeaderLeasesParts {
+interface LeaderLeasesDeps {
   memberId: bigint
   lessor: Lessor
   store: Pick<Store, 'revision'>
@@ -32,14 +32,14 @@ interface LeaderLeasesParts {
   clock: Clock
   requestTimeoutMs: number
   electionTimeoutMs: number
-  peerAsk: Partial<AskOptions>
+  peerRequestOptions: Partial<PeerRequestOptions>
 }
 
 export class LeaderLeases {
-  readonly #parts: LeaderLeasesParts
+  readonly #deps: LeaderLeasesDeps
 
-  constructor(parts: LeaderLeasesParts) {
-    this.#parts = parts
+  constructor(deps: LeaderLeasesDeps) {
+    this.#deps = deps
   }
 
   /**
@@ -47,77 +47,79 @@ export class LeaderLeases {
    * @throws EtcdError noLeader, timeout
    */
   renew(id: bigint, signal: AbortSignal): Promise<number | undefined> {
-    const remote = (url: string) => renewLease(url, id, this.#askOptions())
-    return this.#ask(signal, () => this.renewHere(id), remote)
+    const remote = (url: string) => renewLease(url, id, this.#forwardOptions())
+    return this.#callLeader(signal, () => this.renewAsLeader(id), remote)
   }
 
   /** Undefined: no such lease, or nobody cares any more. @throws EtcdError noLeader, timeout */
   timeToLive(id: bigint, keys: boolean, signal: AbortSignal): Promise<LeaseTtl | undefined> {
-    const remote = (url: string) => leaseTimeToLive(url, id, keys, this.#askOptions())
-    return this.#ask(signal, () => this.timeToLiveHere(id), remote)
+    const remote = (url: string) => leaseTimeToLive(url, id, keys, this.#forwardOptions())
+    return this.#callLeader(signal, () => this.timeToLiveAsLeader(id), remote)
   }
 
   /** What a leader says. @throws EtcdError notLeader, timeoutWaitAppliedIndex */
-  async renewHere(id: bigint): Promise<number | undefined> {
-    await this.#confirmLeading()
-    const { lessor, writeCheckpoint } = this.#parts
+  async renewAsLeader(id: bigint): Promise<number | undefined> {
+    await this.#confirmLeadership()
+    const { lessor, writeCheckpoint } = this.#deps
     // In one turn with the renewal, or no other checkpoint could be proposed in between.
-    const forgotten = writeCheckpoint === undefined ? undefined : lessor.takeBack(id)
-    if (forgotten !== undefined) await writeCheckpoint?.(forgotten)
+    const clearingCheckpoint =
+      writeCheckpoint === undefined ? undefined : lessor.prepareCheckpointReset(id)
+    if (clearingCheckpoint !== undefined) await writeCheckpoint?.(clearingCheckpoint)
     return lessor.renew(id)
   }
 
   /** @throws EtcdError notLeader, timeoutWaitAppliedIndex */
-  async timeToLiveHere(id: bigint): Promise<LeaseTtl | undefined> {
-    await this.#confirmLeading()
-    const { lessor, store } = this.#parts
+  async timeToLiveAsLeader(id: bigint): Promise<LeaseTtl | undefined> {
+    await this.#confirmLeadership()
+    const { lessor, store } = this.#deps
     if (!lessor.isPrimary) throw new EtcdError('notLeader')
     const lease = lessor.timeToLive(id)
     return lease && { ...lease, revision: store.revision }
   }
 
-  #askOptions(): Partial<AskOptions> {
-    const { peerAsk, electionTimeoutMs } = this.#parts
-    return { ...peerAsk, timeoutMs: electionTimeoutMs + askMarginMs }
+  #forwardOptions(): Partial<PeerRequestOptions> {
+    const { peerRequestOptions, electionTimeoutMs } = this.#deps
+    return { ...peerRequestOptions, timeoutMs: electionTimeoutMs + forwardTimeoutMarginMs }
   }
 
-  async #confirmLeading(): Promise<void> {
-    const { node, memberId } = this.#parts
+  async #confirmLeadership(): Promise<void> {
+    const { node, memberId } = this.#deps
     if (node.leader !== memberId) throw new EtcdError('notLeader')
     try {
       await node.linearizable()
     } catch (error) {
-      const isLate = error instanceof EtcdError && error.code === 'timeout'
-      if (isLate) throw new EtcdError('timeoutWaitAppliedIndex', { cause: error })
+      const isTimeout = error instanceof EtcdError && error.code === 'timeout'
+      if (isTimeout) throw new EtcdError('timeoutWaitAppliedIndex', { cause: error })
       throw error
     }
     if (node.leader !== memberId) throw new EtcdError('notLeader')
   }
 
   /** `here` when this member leads, else `there` with a URL of the leader, until one answers. */
-  async #ask<T>(
+  async #callLeader<T>(
     signal: AbortSignal,
-    here: () => Promise<T | undefined>,
-    there: (url: string) => Promise<T | undefined>,
+    local: () => Promise<T | undefined>,
+    remote: (url: string) => Promise<T | undefined>,
   ): Promise<T | undefined> {
-    const { node, memberId, membership, clock, requestTimeoutMs } = this.#parts
-    const untilMs = clock.now() + requestTimeoutMs
-    let last = new EtcdError('noLeader')
+    const { node, memberId, membership, clock, requestTimeoutMs } = this.#deps
+    const deadlineMs = clock.now() + requestTimeoutMs
+    let lastError = new EtcdError('noLeader')
     while (!signal.aborted) {
       const isLeader = node.leader === memberId
       const urls = isLeader ? [''] : (membership.member(node.leader)?.peerUrls ?? [])
       for (const url of urls) {
         try {
-          return await (isLeader ? here() : there(url))
+          return await (isLeader ? local() : remote(url))
         } catch (error) {
-          const isOurs = isLeader && !(error instanceof EtcdError) // asking again mends no fault
-          if (isOurs || (error instanceof EtcdError && error.code === 'stopped')) throw error
-          last = new EtcdError('timeout', { cause: error })
+          const isLocalBug = isLeader && !(error instanceof EtcdError) // asking again mends no fault
+          if (isLocalBug || (error instanceof EtcdError && error.code === 'stopped')) throw error
+          lastError = new EtcdError('timeout', { cause: error })
         }
       }
       // A leader that gave no answer may be one that is gone.
-      if (clock.now() >= untilMs) throw node.leader === 0n ? new EtcdError('noLeader') : last
-      await new Promise<void>((resolve) => clock.after(askAgainMs, resolve).hold?.())
+      if (clock.now() >= deadlineMs)
+        throw node.leader === 0n ? new EtcdError('noLeader') : lastError
+      await new Promise<void>((resolve) => clock.after(retryDelayMs, resolve).hold?.())
     }
     return undefined
   }

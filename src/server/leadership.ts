@@ -7,20 +7,20 @@ import type { Clock } from '../platform/clock.js'
 import type { Log } from '../platform/log.js'
 import { EtcdError } from '../protocol/etcd/rpc-errors.js'
 import { RpcError, Status } from '../protocol/grpc/status.js'
-import { memberHex } from '../storage/schema.js'
+import { formatMemberHex } from '../storage/schema.js'
 import type { Membership } from './membership/membership.js'
 import type { Node } from './node.js'
 import type { PeerTransport } from './peer/transport.js'
 import type { ProgressView } from './raft/raw-node.js'
 
 /** A member among the others. */
-interface Group {
+interface ClusterView {
   memberId: bigint
   membership: Pick<Membership, 'list'>
   transport: Pick<PeerTransport, 'activeSince'> | undefined
 }
 
-interface LeadershipParts extends Group {
+interface LeadershipDeps extends ClusterView {
   node: Node
   clock: Clock
   log: Log
@@ -31,31 +31,31 @@ interface LeadershipParts extends Group {
 }
 
 export class Leadership {
-  readonly #parts: LeadershipParts
+  readonly #deps: LeadershipDeps
   #leader = 0n
-  #electedMs = Number.NEGATIVE_INFINITY
+  #electedAtMs = Number.NEGATIVE_INFINITY
 
-  constructor(parts: LeadershipParts) {
-    this.#parts = parts
+  constructor(deps: LeadershipDeps) {
+    this.#deps = deps
   }
 
   /** What happened, as etcd says it. */
   onLeader(leader: bigint, term: number): string {
-    const before = this.#leader
+    const previousLeader = this.#leader
     this.#leader = leader
-    if (leader !== 0n) this.#electedMs = this.#parts.clock.now()
-    const [own, from, to] = [this.#parts.memberId, before, leader].map(memberHex)
-    if (leader === 0n) return `raft.node: ${own} lost leader ${from} at term ${term}`
-    if (before === 0n) return `raft.node: ${own} elected leader ${to} at term ${term}`
-    return `raft.node: ${own} changed leader from ${from} to ${to} at term ${term}`
+    if (leader !== 0n) this.#electedAtMs = this.#deps.clock.now()
+    const [localId, from, to] = [this.#deps.memberId, previousLeader, leader].map(formatMemberHex)
+    if (leader === 0n) return `raft.node: ${localId} lost leader ${from} at term ${term}`
+    if (previousLeader === 0n) return `raft.node: ${localId} elected leader ${to} at term ${term}`
+    return `raft.node: ${localId} changed leader from ${from} to ${to} at term ${term}`
   }
 
   /** Why a request with this deadline was not answered in time. */
   timeoutReason(deadlineMs: number): EtcdError {
-    const { electionTimeoutMs, requestTimeoutMs, memberId } = this.#parts
+    const { electionTimeoutMs, requestTimeoutMs, memberId } = this.#deps
     const startedMs = deadlineMs - requestTimeoutMs
-    const lostMs = this.#electedMs - 2 * electionTimeoutMs
-    if (lostMs < startedMs && startedMs < this.#electedMs) {
+    const leaderLostAtMs = this.#electedAtMs - 2 * electionTimeoutMs
+    if (leaderLostAtMs < startedMs && startedMs < this.#electedAtMs) {
       return new EtcdError('timeoutDueToLeaderFail')
     }
     if (this.#leader === 0n) return new EtcdError('timeout')
@@ -67,8 +67,8 @@ export class Leadership {
   }
 
   /** @throws EtcdError notLeader, badLeaderTransferee; RpcError when it takes too long */
-  async handOver(memberId: bigint): Promise<void> {
-    const { node, membership } = this.#parts
+  async moveLeader(memberId: bigint): Promise<void> {
+    const { node, membership } = this.#deps
     if (!node.isLeader) throw new EtcdError('notLeader')
     const target = membership.list().find(({ id }) => id === memberId)
     if (target?.isLearner !== false) throw new EtcdError('badLeaderTransferee')
@@ -77,9 +77,9 @@ export class Leadership {
 
   /** Does what it can: one that leads nobody, or cannot, stops all the same. */
   async beforeStop(): Promise<void> {
-    const { node, log } = this.#parts
+    const { node, log } = this.#deps
     if (!node.isLeader || node.hasFailed) return
-    const target = successor(this.#parts, node.status().progress)
+    const target = chooseSuccessor(this.#deps, node.status().progress)
     if (target === undefined) return
     try {
       await this.#transfer(target)
@@ -89,27 +89,27 @@ export class Leadership {
   }
 
   #isConnectedSince(id: bigint, sinceMs: number): boolean {
-    const { transport, memberId } = this.#parts
+    const { transport, memberId } = this.#deps
     if (id === memberId) return true
-    const active = transport?.activeSince(id)
-    return active !== undefined && active < sinceMs
+    const activeSinceMs = transport?.activeSince(id)
+    return activeSinceMs !== undefined && activeSinceMs < sinceMs
   }
 
   #hasQuorumSince(sinceMs: number): boolean {
-    const members = this.#parts.membership.list()
-    const connected = members.filter(({ id }) => this.#isConnectedSince(id, sinceMs)).length
-    return connected >= Math.floor(members.length / 2) + 1
+    const members = this.#deps.membership.list()
+    const connectedCount = members.filter(({ id }) => this.#isConnectedSince(id, sinceMs)).length
+    return connectedCount >= Math.floor(members.length / 2) + 1
   }
 
   /** Asks raft to hand over and looks every heartbeat whether it has happened. */
   async #transfer(to: bigint): Promise<void> {
-    const { node, clock, heartbeatIntervalMs, requestTimeoutMs } = this.#parts
+    const { node, clock, heartbeatIntervalMs, requestTimeoutMs } = this.#deps
     node.transferLeader(to)
-    const untilMs = clock.now() + requestTimeoutMs
+    const deadlineMs = clock.now() + requestTimeoutMs
     while (node.leader !== to) {
       // Raft gives up after an election timeout; waiting longer would change nothing.
-      const isGivenUp = node.isLeader && node.status().leadTransferee === 0n
-      if (isGivenUp || clock.now() >= untilMs) {
+      const isAborted = node.isLeader && node.status().leadTransferee === 0n
+      if (isAborted || clock.now() >= deadlineMs) {
         const problem = 'etcdserver: request timed out, leader transfer took too long'
         throw new RpcError(Status.unknown, problem)
       }
@@ -124,16 +124,18 @@ export class Leadership {
  * Who should lead next: the voter that has been connected longest. Just after a start, streams may
  * not stand yet though all answer: then the one that is known to hold most of the log.
  */
-export function successor(
-  { memberId, membership, transport }: Group,
+export function chooseSuccessor(
+  { memberId, membership, transport }: ClusterView,
   progress: ReadonlyMap<bigint, Pick<ProgressView, 'match' | 'state'>>,
 ): bigint | undefined {
   const voters = membership.list().filter(({ id, isLearner }) => id !== memberId && !isLearner)
-  const since = (id: bigint) => transport?.activeSince(id)
-  const connected = voters.filter(({ id }) => since(id) !== undefined)
-  const [longest] = connected.sort((a, b) => (since(a.id) ?? 0) - (since(b.id) ?? 0))
-  if (longest !== undefined) return longest.id
+  const activeSince = (id: bigint) => transport?.activeSince(id)
+  const connected = voters.filter(({ id }) => activeSince(id) !== undefined)
+  const [longestConnected] = connected.sort(
+    (a, b) => (activeSince(a.id) ?? 0) - (activeSince(b.id) ?? 0),
+  )
+  if (longestConnected !== undefined) return longestConnected.id
   const match = (id: bigint) => progress.get(id)?.match ?? 0
-  const answering = voters.filter(({ id }) => progress.get(id)?.state === 'replicate')
-  return answering.sort((a, b) => match(b.id) - match(a.id))[0]?.id
+  const replicatingVoters = voters.filter(({ id }) => progress.get(id)?.state === 'replicate')
+  return replicatingVoters.sort((a, b) => match(b.id) - match(a.id))[0]?.id
 }

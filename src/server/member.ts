@@ -5,36 +5,36 @@ import { type ConfChange, ConfChangeType } from '../protocol/etcd/gen/raft.js'
 import { EtcdError } from '../protocol/etcd/rpc-errors.js'
 import type { LeaseCheckpoint } from '../storage/lease/lessor.js'
 import { Applier, type Outcome } from './apply.js'
-import { type Cancellable, startBackground, writeCheckpoints } from './background.js'
-import { Remover } from './compactor.js'
+import { type Cancellable, startBackground, writeLeaseCheckpoints } from './background.js'
+import { CompactionRemover } from './compactor.js'
 import type { ServerConfig } from './config.js'
 import { LeaderLeases } from './leader-leases.js'
 import { Leadership } from './leadership.js'
 import type { VersionMonitor } from './membership/cluster-version.js'
-import { FirstStart, hasNoPast } from './membership/first-start.js'
-import { changeNews } from './membership/membership.js'
-import { newVersionMonitor, Publication, versionsOfOthers } from './membership/publication.js'
+import { FirstStartCheck, hasNeverRun } from './membership/first-start.js'
+import { confChangeLogLine } from './membership/membership.js'
+import { fetchPeerVersions, newVersionMonitor, Publication } from './membership/publication.js'
 import { Reconfigurer } from './membership/reconfigure.js'
-import { Figures } from './metrics/figures.js'
+import { MemberStats } from './metrics/member-stats.js'
 import type { Network } from './network.js'
-import { Node, type NodeParts } from './node.js'
-import type { AskOptions } from './peer/client.js'
+import { Node, type NodeDeps } from './node.js'
+import type { PeerRequestOptions } from './peer/client.js'
 import type { PeerHandlers, PeerTransport } from './peer/transport.js'
 import { PeerLink, peerHandlers } from './peer-link.js'
 import type { Platform } from './platform.js'
 import { Proposer, RequestIds } from './proposer.js'
-import { DatabaseSize, MemoryRoom, quotaCheck } from './quota.js'
+import { DatabaseSize, MemoryBudget, newQuotaCheck } from './quota.js'
 import type { RawNode } from './raft/raw-node.js'
 import { newRaft, trimLog } from './raft-settings.js'
-import { captureBuckets, type Position } from './recovery/checkpoint.js'
+import { captureBuckets, type LogPosition } from './recovery/checkpoint.js'
 import { type Checkpointer, newCheckpointer } from './recovery/checkpointer.js'
 import { installSnapshot, saveSnapshot } from './recovery/received-snapshot.js'
-import type { Recovered } from './recovery/recover.js'
+import type { RecoveredMember } from './recovery/recover.js'
 import { Access } from './rpc/access.js'
-import { Headers } from './rpc/header.js'
-import type { ServiceParts } from './rpc/parts.js'
+import { ResponseHeaders } from './rpc/header.js'
+import type { ServiceDeps } from './rpc/service-deps.js'
 import { SlowRequests } from './slow-requests.js'
-import { IndexWait, Leaderless, Wait } from './wait.js'
+import { IndexWait, NoLeaderMonitor, RequestWait } from './wait.js'
 
 /** As etcd: how long a member that was removed goes on to listen. */
 const removedGraceMs = 1_000
@@ -46,31 +46,31 @@ const requestTimeoutMs = (config: ServerConfig) => 5_000 + 2 * config.electionTi
  * before the member is ready wait.
  */
 export class Member {
-  readonly service: ServiceParts
+  readonly service: ServiceDeps
   readonly ready: Promise<void>
   /** Resolves with the reason if the member cannot go on. */
   readonly failed: Promise<Error>
   readonly #config: ServerConfig
-  readonly #recovered: Recovered
+  readonly #recovered: RecoveredMember
   readonly #platform: Platform
-  readonly #peerAsk: Partial<AskOptions>
-  readonly #figures: Figures
-  readonly #slow: SlowRequests
-  readonly #wait = new Wait<Outcome>()
-  readonly #applied = new IndexWait()
-  readonly #leaderless = new Leaderless()
+  readonly #peerRequestOptions: Partial<PeerRequestOptions>
+  readonly #stats: MemberStats
+  readonly #slowRequests: SlowRequests
+  readonly #wait = new RequestWait<Outcome>()
+  readonly #appliedWait = new IndexWait()
+  readonly #leaderless = new NoLeaderMonitor()
   readonly #raft: RawNode
-  readonly #remover: Remover
+  readonly #remover: CompactionRemover
   readonly #applier: Applier
   readonly #checkpointer: Checkpointer | undefined
   readonly #node: Node
   readonly #leases: LeaderLeases
   #timers: readonly Cancellable[] = []
   readonly #leadership: Leadership
-  readonly #versions: VersionMonitor
+  readonly #versionMonitor: VersionMonitor
   readonly #publication: Publication
   /** Undefined: this member has a past, or nobody to ask for it. */
-  readonly #firstStart: FirstStart | undefined
+  readonly #firstStart: FirstStartCheck | undefined
   /** How others reach this member and it them; undefined for one that stays alone. */
   readonly transport: PeerTransport | undefined
   readonly #peers: PeerLink | undefined
@@ -78,53 +78,58 @@ export class Member {
   #clientUrls: readonly string[] = []
   #fail: (error: Error) => void = () => {}
 
-  constructor(config: ServerConfig, recovered: Recovered, platform: Platform, network?: Network) {
-    this.#peerAsk = network?.ask ?? {}
+  constructor(
+    config: ServerConfig,
+    recovered: RecoveredMember,
+    platform: Platform,
+    network?: Network,
+  ) {
+    this.#peerRequestOptions = network?.peerRequestOptions ?? {}
     this.#config = config
     this.#recovered = recovered
     this.#platform = platform
-    this.#figures = new Figures(platform, config.heartbeatIntervalMs)
+    this.#stats = new MemberStats(platform, config.heartbeatIntervalMs)
     const { clock, log } = platform
-    this.#slow = new SlowRequests({ config, clock, log, count: this.#figures.slowApplies })
+    this.#slowRequests = new SlowRequests({ config, clock, log, count: this.#stats.slowApplies })
     this.failed = new Promise((resolve) => {
       this.#fail = resolve
     })
-    recovered.state.auth.endLoginsUpTo(recovered.log.lastIndex())
+    recovered.state.auth.expireLoginsUpTo(recovered.log.lastIndex())
     this.#raft = newRaft(config, recovered, platform)
-    this.#remover = new Remover(recovered.state.store, platform, this.#figures)
+    this.#remover = new CompactionRemover(recovered.state.store, platform, this.#stats)
     this.#applier = this.#newApplier()
     this.#checkpointer = newCheckpointer(config, recovered, platform, {
       applier: this.#applier,
-      figures: this.#figures,
+      stats: this.#stats,
     })
-    const isFirstStart = network !== undefined && hasNoPast(recovered)
+    const isFirstStart = network !== undefined && hasNeverRun(recovered)
     this.#node = this.#newNode(isFirstStart)
     this.#leases = this.#newLeases()
     this.transport = network?.newTransport(this.#newPeerHandlers())
     this.#peers = this.#linkPeers()
-    this.#leadership = new Leadership(this.#around())
+    this.#leadership = new Leadership(this.#sharedDeps())
     this.service = this.#newService()
     this.#publication = new Publication({
-      ...this.#around(),
+      ...this.#sharedDeps(),
       name: config.name,
       proposer: this.service.proposer,
       retryMs: config.heartbeatIntervalMs,
-      askVersions: async () => [
-        ...(await versionsOfOthers(this.#around())),
+      fetchVersions: async () => [
+        ...(await fetchPeerVersions(this.#sharedDeps())),
         config.maxClusterVersion, // for members that come later
       ],
     })
     this.ready = this.#publication.ready
     if (isFirstStart) this.#firstStart = this.#newFirstStart(network)
-    this.#versions = newVersionMonitor({
-      ...this.#around(),
-      newest: config.maxClusterVersion,
+    this.#versionMonitor = newVersionMonitor({
+      ...this.#sharedDeps(),
+      maxVersion: config.maxClusterVersion,
       proposer: this.service.proposer,
     })
   }
 
   /** What parts of a member are made with; those that are made before the transport lack it. */
-  #around() {
+  #sharedDeps() {
     const { memberId, state } = this.#recovered
     const { clock, log } = this.#platform
     const { heartbeatIntervalMs, electionTimeoutMs } = this.#config
@@ -133,7 +138,7 @@ export class Member {
       memberId,
       node: this.#node,
       transport: this.transport,
-      peerAsk: this.#peerAsk,
+      peerRequestOptions: this.#peerRequestOptions,
       clock,
       log,
       heartbeatIntervalMs,
@@ -143,22 +148,22 @@ export class Member {
   }
 
   #newLeases(): LeaderLeases {
-    const write = (one: LeaseCheckpoint) => writeCheckpoints(this.service, [one])
+    const write = (checkpoint: LeaseCheckpoint) => writeLeaseCheckpoints(this.service, [checkpoint])
     const writeCheckpoint = this.#config.leaseCheckpoint ? write : undefined
-    return new LeaderLeases({ ...this.#around(), writeCheckpoint })
+    return new LeaderLeases({ ...this.#sharedDeps(), writeCheckpoint })
   }
 
-  #newFirstStart({ askMembers }: Network): FirstStart {
-    return new FirstStart({
-      ...this.#around(),
-      askMembers,
+  #newFirstStart({ fetchMembers }: Network): FirstStartCheck {
+    return new FirstStartCheck({
+      ...this.#sharedDeps(),
+      fetchMembers,
       retryMs: this.#config.heartbeatIntervalMs,
-      settleMs: this.#config.electionTimeoutMs,
+      confirmDelayMs: this.#config.electionTimeoutMs,
       onNew: () => {
-        this.#node.takePart()
-        this.#takeUpWork()
+        this.#node.endIsolation()
+        this.#startServingIfCaughtUp()
       },
-      onLost: (error) => this.#fail(error),
+      onDataLost: (error) => this.#fail(error),
     })
   }
 
@@ -166,9 +171,9 @@ export class Member {
   start(clientUrls: readonly string[]): void {
     this.#clientUrls = clientUrls
     this.#timers = this.#startTimers()
-    this.#goOnRemoving()
+    this.#resumeCompaction()
     this.#node.start()
-    this.#campaignAlone()
+    this.#campaignIfAlone()
     this.#firstStart?.attempt()
   }
 
@@ -191,26 +196,26 @@ export class Member {
   }
 
   /** A single voter has nobody to wait for, once the log has told it that it is one. */
-  #campaignAlone(): void {
+  #campaignIfAlone(): void {
     const { membership } = this.#recovered.state
     if (this.#node.leader === 0n && membership.size <= 1) this.#node.campaign()
   }
 
   #onApplied(): void {
-    this.#applied.reached(this.#node.applied)
-    this.#campaignAlone()
+    this.#appliedWait.onApplied(this.#node.applied)
+    this.#campaignIfAlone()
     this.#firstStart?.attempt()
-    this.#takeUpWork()
+    this.#startServingIfCaughtUp()
   }
 
   /** What a member does once it knows its leader and has applied an entry of the leader's term. */
-  #takeUpWork(): void {
+  #startServingIfCaughtUp(): void {
     const { lessor } = this.#recovered.state
     if (this.#node.leader === 0n || this.#applier.position.term < this.#raft.term) return
     // Leases run once all entries of former terms are applied: one of them may renew a lease.
     if (this.#node.isLeader && !lessor.isPrimary) {
       lessor.promote(this.#config.electionTimeoutMs)
-      this.#versions.check()
+      this.#versionMonitor.check()
     }
     // One that may have lost its disk is not there for anybody.
     if (this.#firstStart?.isNew !== false) this.#publication.attempt(this.#clientUrls)
@@ -218,21 +223,21 @@ export class Member {
 
   #onLeader(leader: bigint, isLeader: boolean): void {
     this.#platform.log.info(this.#leadership.onLeader(leader, this.#raft.term))
-    this.#figures.lateHeartbeats.onLeader()
+    this.#stats.lateHeartbeats.onLeader()
     if (!isLeader) this.#recovered.state.lessor.demote()
     // After a restart there may be nothing left to apply.
-    this.#takeUpWork()
+    this.#startServingIfCaughtUp()
   }
 
   #onConfChange(change: ConfChange): void {
     const { memberId } = this.#recovered
-    const { msg, fields } = changeNews(change, this.#recovered)
+    const { msg, fields } = confChangeLogLine(change, this.#recovered)
     this.#platform.log.info(msg, fields)
     this.#peers?.onConfChange(change)
     const isRemoved = change.type === ConfChangeType.ConfChangeRemoveNode
     if (isRemoved && change.node_id === memberId) this.#onRemoved()
     // It may have been the one that held the version down.
-    else if (isRemoved) this.#versions.check()
+    else if (isRemoved) this.#versionMonitor.check()
   }
 
   /** Leaves time for the last messages, so that the others learn what was committed. */
@@ -257,39 +262,42 @@ export class Member {
       leases: this.#leases,
       files: this.#platform.files,
       clock: this.#platform.clock,
-      figures: this.#figures,
+      figures: this.#stats,
       promote: (id) => this.service.reconfigurer.promote(id),
       onRemoved: () => this.#onRemoved(),
     })
   }
 
   /** A leader's snapshot has replaced state and database. */
-  #onInstalled(position: Position): void {
+  #onSnapshotInstalled(position: LogPosition): void {
     this.#applier.jumpTo(position)
     this.#checkpointer?.jumpTo(position.index)
-    this.#goOnRemoving()
+    this.#resumeCompaction()
     this.#peers?.connectAll()
   }
 
   #newApplier(): Applier {
     const { state, consistent } = this.#recovered
-    const parts = {
-      ...state,
-      wait: this.#wait,
-      applyConfChange: (change: ConfChange) => {
-        this.#raft.applyConfChange(change)
+    return new Applier(
+      {
+        ...state,
+        wait: this.#wait,
+        applyConfChange: (change: ConfChange) => {
+          this.#raft.applyConfChange(change)
+        },
+        onConfChange: (change: ConfChange) => this.#onConfChange(change),
+        removeCompacted: () => this.#removeCompacted(),
+        onGrown: () => void this.service.quotaCheck(1)?.catch(() => {}),
+        stats: this.#stats,
+        slow: this.#slowRequests,
       },
-      onConfChange: (change: ConfChange) => this.#onConfChange(change),
-      removeCompacted: () => this.#removeCompacted(),
-      onGrown: () => void this.service.quotaCheck(1)?.catch(() => {}),
-      figures: this.#figures,
-      slow: this.#slow,
-    }
-    return new Applier(parts, consistent, this.#recovered.past)
+      consistent,
+      this.#recovered.snapshotMembership,
+    )
   }
 
   /** A database may have a compaction that was scheduled and not carried out there. */
-  #goOnRemoving(): void {
+  #resumeCompaction(): void {
     const { scheduledCompactRevision, finishedCompactRevision } = this.#recovered.state.store
     if (scheduledCompactRevision > finishedCompactRevision) void this.#remover.remove()
   }
@@ -300,11 +308,11 @@ export class Member {
     await this.#remover.remove()
   }
 
-  #newNode(isApart: boolean): Node {
+  #newNode(isIsolated: boolean): Node {
     const { state, wal, log, snapshotIndex } = this.#recovered
     const { snapshotCatchupEntries } = this.#config
     const { clock, log: logger } = this.#platform
-    const parts: NodeParts = {
+    const deps: NodeDeps = {
       raft: this.#raft,
       log,
       wal,
@@ -313,23 +321,23 @@ export class Member {
       apply: (entries) => {
         // Not behind them: until they are applied, raft may ask for any of these entries. After a
         // stop between two steps of a checkpoint the state is ahead of them.
-        const before = (entries[0]?.Index ?? 1) - 1
-        trimLog(log, before, state.membership, snapshotCatchupEntries)
+        const lastAppliedIndex = (entries[0]?.Index ?? 1) - 1
+        trimLog(log, lastAppliedIndex, state.membership, snapshotCatchupEntries)
         this.#applier.apply(entries)
         this.#checkpointer?.onApplied(entries)
       },
       send: (messages) => {
-        this.#figures.lateHeartbeats.onSend(messages)
+        this.#stats.lateHeartbeats.onSend(messages)
         this.#peers?.send(messages)
       },
       saveSnapshot: async (snapshot) => {
-        await this.#checkpointer?.hold()
+        await this.#checkpointer?.suspend()
         await saveSnapshot(snapshot, this.#recovered, this.#platform)
       },
       applySnapshot: async (snapshot) => {
-        this.#figures.snapshotsBeingApplied++
-        this.#onInstalled(await installSnapshot(snapshot, this.#recovered, this.#platform))
-        this.#figures.snapshotsBeingApplied--
+        this.#stats.snapshotsBeingApplied++
+        this.#onSnapshotInstalled(await installSnapshot(snapshot, this.#recovered, this.#platform))
+        this.#stats.snapshotsBeingApplied--
       },
       onLeader: (leader, isLeader) => this.#onLeader(leader, isLeader),
       onApplied: () => this.#onApplied(),
@@ -341,43 +349,47 @@ export class Member {
     }
     const { heartbeatIntervalMs, unsafeNoFsync } = this.#config
     const timeouts = { heartbeatIntervalMs, requestTimeoutMs: requestTimeoutMs(this.#config) }
-    return new Node(parts, { ...timeouts, sync: !unsafeNoFsync, isApart }, snapshotIndex)
+    return new Node(deps, { ...timeouts, sync: !unsafeNoFsync, isIsolated }, snapshotIndex)
   }
 
-  #newService(): ServiceParts {
+  #newService(): ServiceDeps {
     const { state, memberId, clusterId } = this.#recovered
     const config = this.#config
-    const around = this.#around()
-    const { node, clock, membership } = around
+    const sharedDeps = this.#sharedDeps()
+    const { node, clock, membership } = sharedDeps
     const ids = new RequestIds(memberId, clock.wall())
     const proposer = new Proposer(
       { node, wait: this.#wait, ids, clock },
-      { requestBytesMax: config.maxRequestBytes, timeoutMs: around.requestTimeoutMs },
+      { requestBytesMax: config.maxRequestBytes, timeoutMs: sharedDeps.requestTimeoutMs },
     )
     const size = new DatabaseSize(() => state.store.bytes)
-    const memory = new MemoryRoom(() => state.store.memory)
+    const memory = new MemoryBudget(() => state.store.memory)
     return {
-      ...around,
+      ...sharedDeps,
       config,
       access: new Access({
         ...state,
-        applied: this.#applied,
+        applied: this.#appliedWait,
         isCertificateChecked: config.clientCertAuth,
       }),
       proposer,
-      reconfigurer: new Reconfigurer({ ...around, proposer, isStrict: config.strictReconfigCheck }),
+      reconfigurer: new Reconfigurer({
+        ...sharedDeps,
+        proposer,
+        isStrict: config.strictReconfigCheck,
+      }),
       ids,
       leases: this.#leases,
-      handOver: (to) => this.#leadership.handOver(to),
+      transferLeadership: (to) => this.#leadership.moveLeader(to),
       leaderless: this.#leaderless,
       isLearner: () => membership.member(memberId)?.isLearner ?? false,
       whenReady: () => (this.#publication.isReady ? undefined : this.ready),
-      headers: new Headers({ memberId, clusterId }, () => this.#raft.term),
+      headers: new ResponseHeaders({ memberId, clusterId }, () => this.#raft.term),
       size,
       memory,
-      figures: this.#figures,
-      slow: this.#slow,
-      quotaCheck: quotaCheck(config, { ...around, size, memory, proposer }),
+      stats: this.#stats,
+      slow: this.#slowRequests,
+      quotaCheck: newQuotaCheck(config, { ...sharedDeps, size, memory, proposer }),
       capture: () => captureBuckets(state, this.#applier.position),
     }
   }
@@ -387,7 +399,7 @@ export class Member {
       ...this.service,
       wait: this.#wait,
       timeoutReason: (deadlineMs) => this.#leadership.timeoutReason(deadlineMs),
-      versions: this.#versions,
+      versions: this.#versionMonitor,
     })
   }
 }

@@ -14,7 +14,7 @@
 
 import type { Clock, Timer } from '../platform/clock.js'
 import type { Log } from '../platform/log.js'
-import { isFull } from '../platform/system-error.js'
+import { isDiskFullError } from '../platform/system-error.js'
 import {
   type ConfChange,
   type Entry,
@@ -24,13 +24,13 @@ import {
   type Snapshot,
 } from '../protocol/etcd/gen/raft.js'
 import { EtcdError } from '../protocol/etcd/rpc-errors.js'
-import type { Wal } from '../storage/wal/writer.js'
-import type { RawNode, Ready, SoftState, Status } from './raft/raw-node.js'
+import type { Wal } from '../storage/wal/open.js'
+import { LogThrottle } from './log-throttle.js'
+import type { RaftStatus, RawNode, Ready, SoftState } from './raft/raw-node.js'
 import type { MemoryStorage } from './raft/storage.js'
 import { ReadRounds } from './read-rounds.js'
-import { Reminder } from './reminder.js'
 
-export interface NodeParts {
+export interface NodeDeps {
   raft: RawNode
   /** What raft reads back; filled here after each save. */
   log: MemoryStorage
@@ -60,14 +60,14 @@ interface NodeOptions {
   /** False: acknowledge before the log is on disk. */
   sync: boolean
   /** Hears nobody and asks for no votes before takePart(). */
-  isApart?: boolean
+  isIsolated?: boolean
 }
 
 /** Pause before a save is tried again when the disk is full. */
 const fullDiskRetryMs = 500
 
 /** Until when, and for whom, a proposal may wait for a leader. */
-export interface ProposalTerms {
+export interface ProposalConditions {
   deadlineMs: number
   /** Who waits for the outcome. Its signal is only looked at in need: to make one costs. */
   caller?: { readonly signal: AbortSignal } | undefined
@@ -76,7 +76,7 @@ export interface ProposalTerms {
 }
 
 export class Node {
-  readonly #parts: NodeParts
+  readonly #deps: NodeDeps
   readonly #options: NodeOptions
   #ticker: Timer | undefined
   /** Index of the last entry that was handed to `apply`. */
@@ -84,13 +84,13 @@ export class Node {
   /** Up to where the disk knows what is committed, at least. */
   #durableCommit: number
   /** Proposals that no leader has taken yet. As many as requests may wait: each belongs to one. */
-  #held: (ProposalTerms & { take(): boolean })[] = []
+  #queuedProposals: (ProposalConditions & { tryPropose(): boolean })[] = []
   /** The save under way waits for room; until there is some, this member is as good as cut off. */
   isDiskFull = false
-  readonly #fullDisk: Reminder
+  readonly #fullDiskLogThrottle: LogThrottle
   /** All that the Ready under way has to apply is applied; only its save is not over. */
-  #onlySaves = false
-  #isApart: boolean
+  #isOnlySavePending = false
+  #isIsolated: boolean
   #wake: () => void = () => {}
   #stopping = false
   /** It stopped by itself, because it could not go on. */
@@ -103,47 +103,47 @@ export class Node {
   readonly #reads: ReadRounds
   #running: Promise<void> = Promise.resolve()
 
-  constructor(parts: NodeParts, options: NodeOptions, applied: number) {
-    this.#parts = parts
+  constructor(deps: NodeDeps, options: NodeOptions, applied: number) {
+    this.#deps = deps
     this.#options = options
     this.applied = applied
-    this.#isApart = options.isApart ?? false
-    const { clock, raft, log, logger } = parts
+    this.#isIsolated = options.isIsolated ?? false
+    const { clock, raft, log, logger } = deps
     this.#durableCommit = log.initialState().hardState.commit
-    this.#fullDisk = new Reminder(clock)
-    const ask = (context: Buffer) => {
+    this.#fullDiskLogThrottle = new LogThrottle(clock)
+    const sendReadIndex = (context: Buffer) => {
       raft.readIndex(context)
       // A member that is alone needs nobody to confirm its reads, and no disk.
       if (this.isDiskFull) {
-        this.#answerReads(raft.takeReadStates())
+        this.#deliverReadStates(raft.takeReadStates())
         // The loop, which waits for room, cannot ask for those who came meanwhile.
-        this.#reads.ask()
+        this.#reads.startRound()
       }
       this.#wake()
     }
-    this.#reads = new ReadRounds({ clock, log: logger, ...options, ask }, applied)
+    this.#reads = new ReadRounds({ clock, log: logger, ...options, sendReadIndex }, applied)
   }
 
   /** Begins to act. Not done by the constructor, because `apply` and its like may need the node. */
   start(): void {
-    const { clock } = this.#parts
+    const { clock } = this.#deps
     this.#ticker = clock.every(this.#options.heartbeatIntervalMs, () => this.#tick())
     this.#running = this.#run()
   }
 
   /** From now on it is one of the others. They have answered it: who leads will be heard soon. */
-  takePart(): void {
-    this.#isApart = false
-    this.#parts.raft.skipWait()
+  endIsolation(): void {
+    this.#isIsolated = false
+    this.#deps.raft.fastForwardElection()
   }
 
   /** Rounds of the quorum that took too long, and that were given up for another reason. */
-  get readFigures(): { slow: number; failed: number } {
-    return this.#reads.figures
+  get readStats(): { slow: number; failed: number } {
+    return this.#reads.stats
   }
 
-  status(): Status {
-    return this.#parts.raft.status()
+  status(): RaftStatus {
+    return this.#deps.raft.status()
   }
 
   /**
@@ -152,27 +152,27 @@ export class Node {
    * told already that there is no answer.
    * @throws EtcdError stopped; diskFull; notLeader for a leader's own matter
    */
-  propose(data: Buffer, terms: ProposalTerms): void {
-    this.#offer(() => this.#parts.raft.propose(data), terms)
+  propose(data: Buffer, conditions: ProposalConditions): void {
+    this.#submit(() => this.#deps.raft.propose(data), conditions)
   }
 
   /** As propose(). */
-  proposeConfChange(change: ConfChange, terms: ProposalTerms): void {
-    this.#offer(() => this.#parts.raft.proposeConfChange(change), terms)
+  proposeConfChange(change: ConfChange, conditions: ProposalConditions): void {
+    this.#submit(() => this.#deps.raft.proposeConfChange(change), conditions)
   }
 
   campaign(): void {
-    this.#parts.raft.campaign()
+    this.#deps.raft.campaign()
     this.#wake()
   }
 
   /** A message from another member. What contradicts the log ends this member, not the caller. */
   step(message: Message): void {
     // Answers would have to wait for the disk; raft survives the loss, and its leader sends again.
-    if (this.#stopping || this.isDiskFull || this.#isApart) return
+    if (this.#stopping || this.isDiskFull || this.#isIsolated) return
     try {
-      this.#parts.raft.step(message)
-      if (this.#onlySaves) this.#applyMeanwhile()
+      this.#deps.raft.step(message)
+      if (this.#isOnlySavePending) this.#applyDuringSave()
     } catch (error) {
       this.#failWith(error as Error)
     }
@@ -180,17 +180,17 @@ export class Node {
   }
 
   transferLeader(to: bigint): void {
-    this.#parts.raft.transferLeader(to)
+    this.#deps.raft.transferLeader(to)
     this.#wake()
   }
 
   reportUnreachable(id: bigint): void {
-    this.#parts.raft.reportUnreachable(id)
+    this.#deps.raft.reportUnreachable(id)
     this.#wake()
   }
 
   reportSnapshot(id: bigint, ok: boolean): void {
-    this.#parts.raft.reportSnapshot(id, ok)
+    this.#deps.raft.reportSnapshot(id, ok)
     this.#wake()
   }
 
@@ -214,20 +214,20 @@ export class Node {
   }
 
   #tick(): void {
-    const { raft } = this.#parts
+    const { raft } = this.#deps
     // With a full disk a leader finds out that nobody answers; others have nothing to ask for.
-    const isCutOff = this.#isApart || (this.isDiskFull && raft.role !== 'leader')
-    if (!isCutOff) raft.tick()
+    const isPartitioned = this.#isIsolated || (this.isDiskFull && raft.role !== 'leader')
+    if (!isPartitioned) raft.tick()
     this.#reads.tick()
     this.#wake()
   }
 
   async #run(): Promise<void> {
-    const { raft } = this.#parts
+    const { raft } = this.#deps
     try {
       while (!this.#stopping) {
-        this.#proposeHeld()
-        if (raft.hasReady()) await this.#handle(raft.ready())
+        this.#proposeQueued()
+        if (raft.hasReady()) await this.#handleReady(raft.ready())
         else await new Promise<void>((resolve) => (this.#wake = resolve))
       }
     } catch (error) {
@@ -241,62 +241,63 @@ export class Node {
     this.hasFailed = true
     this.#ticker?.cancel()
     this.#reads.fail(new EtcdError('stopped'))
-    this.#parts.onFatal(error)
+    this.#deps.onFatal(error)
   }
 
   /** `take` gives the proposal to raft; false: it does not take it. */
-  #offer(take: () => boolean, terms: ProposalTerms): void {
+  #submit(tryPropose: () => boolean, conditions: ProposalConditions): void {
     if (this.#stopping) throw new EtcdError('stopped')
     if (this.isDiskFull) throw new EtcdError('diskFull')
-    const isLeader = this.#parts.raft.role === 'leader'
-    if (terms.asLeader === true && !isLeader) throw new EtcdError('notLeader')
+    const isLeader = this.#deps.raft.role === 'leader'
+    if (conditions.asLeader === true && !isLeader) throw new EtcdError('notLeader')
     // A follower passes it on in the next round of its loop, if somebody still waits for it then.
     // After a standstill it reads requests and their cancellations together; and the save under way
     // may take until the disk has room again.
-    const isTaken = isLeader && take()
-    if (!isTaken && terms.asLeader === true) throw new EtcdError('notLeader')
-    if (!isTaken) this.#held.push({ ...terms, take })
+    const isAccepted = isLeader && tryPropose()
+    if (!isAccepted && conditions.asLeader === true) throw new EtcdError('notLeader')
+    if (!isAccepted) this.#queuedProposals.push({ ...conditions, tryPropose })
     this.#wake()
   }
 
   /** Those for whom nobody waits any more are given up; the others go to the leader, if any. */
-  #proposeHeld(): void {
-    if (this.#held.length === 0) return
-    const now = this.#parts.clock.now()
-    this.#held = this.#held.filter(({ take, deadlineMs, caller }) => {
+  #proposeQueued(): void {
+    if (this.#queuedProposals.length === 0) return
+    const now = this.#deps.clock.now()
+    this.#queuedProposals = this.#queuedProposals.filter(({ tryPropose, deadlineMs, caller }) => {
       if (deadlineMs <= now || caller?.signal.aborted === true) return false
-      return this.leader === 0n || !take()
+      return this.leader === 0n || !tryPropose()
     })
   }
 
-  async #handle(ready: Ready): Promise<void> {
-    const { raft, log, send, clock } = this.#parts
+  async #handleReady(ready: Ready): Promise<void> {
+    const { raft, log, send, clock } = this.#deps
     const startedMs = clock.now()
     if (ready.softState) this.#onSoftState(ready.softState)
-    this.#answerReads(ready.readStates)
+    this.#deliverReadStates(ready.readStates)
     const { messages } = ready
     if (this.isLeader && messages.length > 0) send(messages)
     const { snapshot } = ready
-    if (snapshot) await this.#saveUntilRoom(() => this.#parts.saveSnapshot(snapshot))
-    const changesMembers = lastChange(ready.committedEntries) > this.#durableCommit
-    const saved = this.#save(changesMembers ? this.#withCommit(ready) : ready)
-    if (changesMembers) await saved
+    if (snapshot) await this.#retryWhileDiskFull(() => this.#deps.saveSnapshot(snapshot))
+    const changesMembers = lastConfChangeIndex(ready.committedEntries) > this.#durableCommit
+    const savePromise = this.#save(changesMembers ? this.#withSyncedCommit(ready) : ready)
+    if (changesMembers) await savePromise
     if (ready.snapshot === undefined) this.#apply(ready.committedEntries)
-    this.#onlySaves = ready.snapshot === undefined
-    if (saved !== undefined) await saved
-    this.#onlySaves = false
+    this.#isOnlySavePending = ready.snapshot === undefined
+    if (savePromise !== undefined) await savePromise
+    this.#isOnlySavePending = false
     if (ready.snapshot) await this.#applySnapshot(ready.snapshot, ready.committedEntries)
     if (ready.hardState) log.setHardState(ready.hardState)
     if (ready.entries.length > 0) log.append(ready.entries)
-    const isLate = clock.now() - startedMs >= this.#options.requestTimeoutMs
-    if (!this.isLeader && messages.length > 0) send(isLate ? lasting(messages) : messages)
+    const hasStalled = clock.now() - startedMs >= this.#options.requestTimeoutMs
+    if (!this.isLeader && messages.length > 0)
+      send(hasStalled ? withoutProposals(messages) : messages)
     raft.advance(ready)
-    this.#reads.ask()
+    this.#reads.startRound()
   }
 
   /** What a majority has on disk does not wait for the next batch, which is on its way there. */
-  #applyMeanwhile(): void {
-    const { raft, wal } = this.#parts
+  #applyDuringSave(): void {
+    const { raft, wal } = this.#deps
     const { committedEntries, hardState } = raft.takeCommitted()
     if (committedEntries.length === 0) return
     // Before a checkpoint with these entries. If it fails, so does the save that is under way.
@@ -304,52 +305,52 @@ export class Node {
     this.#apply(committedEntries)
   }
 
-  #answerReads(states: Ready['readStates']): void {
-    for (const { index, context } of states) this.#reads.answered(index, context)
+  #deliverReadStates(states: Ready['readStates']): void {
+    for (const { index, context } of states) this.#reads.onReadIndex(index, context)
   }
 
   /** The state jumps to the snapshot; what a leader committed since comes after it. */
   async #applySnapshot(snapshot: Snapshot, entries: readonly Entry[]): Promise<void> {
-    this.#parts.log.applySnapshot(snapshot)
-    await this.#parts.applySnapshot(snapshot)
+    this.#deps.log.applySnapshot(snapshot)
+    await this.#deps.applySnapshot(snapshot)
     this.applied = snapshot.metadata?.index ?? this.applied
     this.#apply(entries)
-    this.#parts.onApplied(this.applied)
-    this.#reads.applied(this.applied)
+    this.#deps.onApplied(this.applied)
+    this.#reads.onApplied(this.applied)
   }
 
   /** Undefined when there is nothing to save, so that reads alone never wait for a turn. */
-  #save({ hardState, entries, mustSync }: Saved): Promise<void> | undefined {
+  #save({ hardState, entries, mustSync }: SaveRequest): Promise<void> | undefined {
     if (hardState === undefined && entries.length === 0) return undefined
-    return this.#saveUntilRoom(async () => {
-      await this.#parts.wal.save(hardState, entries, mustSync && this.#options.sync)
+    return this.#retryWhileDiskFull(async () => {
+      await this.#deps.wal.save(hardState, entries, mustSync && this.#options.sync)
       if (mustSync && hardState !== undefined) this.#durableCommit = hardState.commit
     })
   }
 
   /** What was committed before may have been saved without a sync. */
-  #withCommit({ hardState, entries }: Ready): Saved {
-    const state = hardState ?? this.#parts.log.initialState().hardState
+  #withSyncedCommit({ hardState, entries }: Ready): SaveRequest {
+    const state = hardState ?? this.#deps.log.initialState().hardState
     return { hardState: state, entries, mustSync: true }
   }
 
   /** A full disk loses nothing and may get room again; any other failure ends the member. */
-  async #saveUntilRoom(save: () => Promise<void>): Promise<void> {
-    const { clock, logger } = this.#parts
+  async #retryWhileDiskFull(save: () => Promise<void>): Promise<void> {
+    const { clock, logger } = this.#deps
     for (;;) {
       try {
         await save()
         this.isDiskFull = false
-        if (this.#fullDisk.isOver()) logger.info('the log has room again')
+        if (this.#fullDiskLogThrottle.shouldLogRecovery()) logger.info('the log has room again')
         return
       } catch (error) {
-        if (!isFull(error) || this.#stopping) throw error
+        if (!isDiskFullError(error) || this.#stopping) throw error
         if (!this.isDiskFull) {
           this.isDiskFull = true
-          this.#reads.askAgain()
-          this.#reads.ask()
+          this.#reads.resend()
+          this.#reads.startRound()
         }
-        if (this.#fullDisk.isDue()) {
+        if (this.#fullDiskLogThrottle.shouldLogFailure()) {
           const { message } = error as Error
           logger.error('no space left for the log; waiting for room', { error: message })
         }
@@ -361,10 +362,10 @@ export class Node {
   #apply(entries: readonly Entry[]): void {
     const last = entries.at(-1)
     if (last === undefined) return
-    this.#parts.apply(entries)
+    this.#deps.apply(entries)
     this.applied = last.Index
-    this.#parts.onApplied(last.Index)
-    this.#reads.applied(this.applied)
+    this.#deps.onApplied(last.Index)
+    this.#reads.onApplied(this.applied)
   }
 
   #onSoftState({ leader, role }: SoftState): void {
@@ -372,18 +373,18 @@ export class Node {
     if (leader === this.leader) return
     this.leader = leader
     if (leader !== 0n) this.leadersSeen++
-    this.#parts.onLeader(leader, this.isLeader)
+    this.#deps.onLeader(leader, this.isLeader)
     // What the last leader was asked may have died with it.
-    if (leader !== 0n) this.#reads.askAgain()
+    if (leader !== 0n) this.#reads.resend()
   }
 }
 
-type Saved = Pick<Ready, 'hardState' | 'entries' | 'mustSync'>
+type SaveRequest = Pick<Ready, 'hardState' | 'entries' | 'mustSync'>
 
 /** Index of the last change of the membership; 0 without one. */
-const lastChange = (entries: readonly Entry[]): number =>
+const lastConfChangeIndex = (entries: readonly Entry[]): number =>
   entries.findLast(({ Type }) => Type === EntryType.EntryConfChange)?.Index ?? 0
 
 /** Without proposals that were passed on: their callers know by now that there is no answer. */
-const lasting = (messages: readonly Message[]): readonly Message[] =>
+const withoutProposals = (messages: readonly Message[]): readonly Message[] =>
   messages.filter(({ type }) => type !== MessageType.MsgProp)

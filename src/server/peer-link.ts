@@ -8,26 +8,31 @@ import * as raft from '../protocol/etcd/gen/raft.js'
 import { etcdVersion } from '../protocol/etcd/version.js'
 import { planDatabase } from '../storage/bbolt/writer.js'
 import type { MemberRecord } from '../storage/schema.js'
-import { raftSnapshot } from '../storage/snap-file.js'
-import { storeHash } from './corruption.js'
+import { toRaftSnapshot } from '../storage/snap-file.js'
+import { hashStore } from './corruption.js'
 import type { LeaderLeases } from './leader-leases.js'
 import { undecidedVersion } from './membership/cluster-version.js'
-import { membersHeardOf } from './membership/published.js'
-import type { Figures } from './metrics/figures.js'
+import { membersWithUnappliedAttributes } from './membership/member-attributes.js'
+import type { MemberStats } from './metrics/member-stats.js'
 import type { Node } from './node.js'
 import type { PeerHandlers, PeerTransport } from './peer/transport.js'
 import type { MemoryStorage } from './raft/storage.js'
-import { captureBuckets, type Position, type State, snapTree } from './recovery/checkpoint.js'
+import {
+  captureBuckets,
+  type LogPosition,
+  type MemberState,
+  snapTree,
+} from './recovery/checkpoint.js'
 import { databaseReceiver } from './recovery/received-snapshot.js'
 
 interface PeerLinkParts {
   memberId: bigint
-  state: State
+  state: MemberState
   transport: PeerTransport
   /** Members that are only heard of, until the state knows. */
   remotes: readonly Pick<MemberRecord, 'id' | 'peerUrls'>[]
   /** Position of the applied state now. */
-  position(): Position
+  position(): LogPosition
   reportSnapshot(id: bigint, ok: boolean): void
 }
 
@@ -92,7 +97,7 @@ export class PeerLink {
   async #sendSnapshot(message: raft.Message): Promise<void> {
     const { state, position, transport, reportSnapshot } = this.#parts
     const confState = state.membership.confState()
-    const snapshot = raftSnapshot({ ...position(), confState, tree: snapTree(state.membership) })
+    const snapshot = toRaftSnapshot({ ...position(), confState, tree: snapTree(state.membership) })
     const buckets = captureBuckets(state, position())
     try {
       transport.sendSnapshot({ ...message, snapshot }, await planDatabase(buckets))
@@ -103,7 +108,7 @@ export class PeerLink {
 }
 
 interface PeerHandlerParts {
-  state: State
+  state: MemberState
   node: Node
   log: MemoryStorage
   /** Undefined: nothing is kept on disk, so no snapshot can be taken. */
@@ -111,9 +116,9 @@ interface PeerHandlerParts {
   files: Files
   clock: Pick<Clock, 'after'>
   promote(id: bigint): Promise<MemberRecord[]>
-  leases: Pick<LeaderLeases, 'renewHere' | 'timeToLiveHere'>
+  leases: Pick<LeaderLeases, 'renewAsLeader' | 'timeToLiveAsLeader'>
   onRemoved(): void
-  figures: Pick<Figures, 'timed' | 'databasesReceived'>
+  figures: Pick<MemberStats, 'timed' | 'databasesReceived'>
 }
 
 /** What a member does with what others tell or ask it. */
@@ -132,7 +137,7 @@ export function peerHandlers(parts: PeerHandlerParts): PeerHandlers {
       if (receive === undefined) throw new Error('this member has no directory')
       await figures.timed(figures.databasesReceived, () => receive(message, body))
     },
-    members: () => membersHeardOf(membership, entriesAfter(node.applied, log)),
+    members: () => membersWithUnappliedAttributes(membership, entriesAfter(node.applied, log)),
     version: () => ({
       etcdserver: etcdVersion,
       etcdcluster: membership.agreedVersion ?? undecidedVersion,
@@ -140,12 +145,12 @@ export function peerHandlers(parts: PeerHandlerParts): PeerHandlers {
     }),
     isDowngradeEnabled: () => membership.downgrade?.enabled ?? false,
     promote: (id) => parts.promote(id),
-    renewLease: (id) => leases.renewHere(id),
+    renewLease: (id) => leases.renewAsLeader(id),
     async leaseTimeToLive(id, keys) {
-      const lease = await leases.timeToLiveHere(id)
+      const lease = await leases.timeToLiveAsLeader(id)
       return lease && { ...lease, keys: keys ? lease.keys : [] }
     },
-    hashKv: (revision) => storeHash(store, clock, revision),
+    hashKv: (revision) => hashStore(store, clock, revision),
   }
 }
 

@@ -1,7 +1,7 @@
 // proposer.ts: puts a request into the log and waits for what its application gives.
 
 import type { Clock } from '../platform/clock.js'
-import { fieldSize, writeField } from '../protocol/etcd/fields.js'
+import { fieldSize, writeField } from '../protocol/etcd/field-writer.js'
 import type { ConfChange } from '../protocol/etcd/gen/raft.js'
 import { type InternalRaftRequest, RequestHeader } from '../protocol/etcd/gen/raft_internal.js'
 import { EtcdError } from '../protocol/etcd/rpc-errors.js'
@@ -9,8 +9,8 @@ import { writeVarint, writeVarint64 } from '../protocol/etcd/varint.js'
 import type { Identity } from '../storage/auth/token.js'
 import { encodeV2Request } from '../storage/v2-request.js'
 import type { Outcome } from './apply.js'
-import type { Node, ProposalTerms } from './node.js'
-import type { Wait } from './wait.js'
+import type { Node, ProposalConditions } from './node.js'
+import type { RequestWait } from './wait.js'
 
 /** Field numbers of InternalRaftRequest (proto/raft_internal.proto). */
 export const requestField = {
@@ -46,30 +46,30 @@ export const requestField = {
 export type RequestField = (typeof requestField)[keyof typeof requestField]
 
 /** Who proposes, and for whom. */
-export interface ProposeOptions extends Pick<ProposalTerms, 'caller' | 'asLeader'> {
+export interface ProposeOptions extends Pick<ProposalConditions, 'caller' | 'asLeader'> {
   /** What they may do is looked at when the entry is applied. */
-  who?: Identity | undefined
+  identity?: Identity | undefined
   /** The message, for a proposer that has read it: it is not read a second time then. */
   request?: Partial<InternalRaftRequest> | undefined
 }
 
 /** Proposals that may wait at a time, as in etcd: more would only wait longer. */
-const waitingMax = 5_000
+const pendingProposalsMax = 5_000
 
-interface ProposerParts {
+interface ProposerDeps {
   node: Pick<Node, 'propose' | 'proposeConfChange'>
-  wait: Wait<Outcome>
+  wait: RequestWait<Outcome>
   ids: RequestIds
   clock: Clock
 }
 
 export class Proposer {
-  readonly #parts: ProposerParts
+  readonly #deps: ProposerDeps
   readonly #requestBytesMax: number
   readonly #timeoutMs: number
 
-  constructor(parts: ProposerParts, limits: { requestBytesMax: number; timeoutMs: number }) {
-    this.#parts = parts
+  constructor(deps: ProposerDeps, limits: { requestBytesMax: number; timeoutMs: number }) {
+    this.#deps = deps
     this.#requestBytesMax = limits.requestBytesMax
     this.#timeoutMs = limits.timeoutMs
   }
@@ -84,39 +84,43 @@ export class Proposer {
     message: Uint8Array,
     options: ProposeOptions = {},
   ): Promise<Outcome> {
-    const id = this.#parts.ids.next()
-    return this.#proposeData(id, logEntry({ id, who: options.who }, field, message), options)
+    const id = this.#deps.ids.next()
+    return this.#proposeData(
+      id,
+      encodeLogEntry({ id, identity: options.identity }, field, message),
+      options,
+    )
   }
 
   /** A request of the v2 API, as members up to 3.5 speak about themselves. @throws as propose() */
   proposeV2(path: string, value: string): Promise<Outcome> {
-    const id = this.#parts.ids.next()
+    const id = this.#deps.ids.next()
     return this.#proposeData(id, encodeV2Request(id, path, value))
   }
 
   /** Requests that wait for their outcome. */
   get pendingCount(): number {
-    return this.#parts.wait.size
+    return this.#deps.wait.size
   }
 
   /** Requests that got no outcome in time. */
   get failedCount(): number {
-    return this.#parts.wait.givenUpCount
+    return this.#deps.wait.timedOutCount
   }
 
   #proposeData(
     id: bigint,
     data: Buffer,
-    { caller, asLeader, who, request }: ProposeOptions = {},
+    { caller, asLeader, identity, request }: ProposeOptions = {},
   ): Promise<Outcome> {
-    const { node, wait } = this.#parts
+    const { node, wait } = this.#deps
     if (data.length > this.#requestBytesMax) throw new EtcdError('requestTooLarge')
-    if (wait.size >= waitingMax) throw new EtcdError('tooManyRequests')
+    if (wait.size >= pendingProposalsMax) throw new EtcdError('tooManyRequests')
     const deadlineMs = this.#deadline()
     // Who it is done for stands in the log alone.
-    const isKnown = request !== undefined && who === undefined
-    const proposed = isKnown ? { data, request: request as InternalRaftRequest } : undefined
-    const outcome = wait.register(id, deadlineMs, proposed)
+    const canReuseRequest = request !== undefined && identity === undefined
+    const proposal = canReuseRequest ? { data, request: request as InternalRaftRequest } : undefined
+    const outcome = wait.register(id, deadlineMs, proposal)
     try {
       node.propose(data, { deadlineMs, caller, asLeader })
     } catch (error) {
@@ -128,14 +132,14 @@ export class Proposer {
   /** Proposes a membership change; its id is set here. @throws as propose() */
   proposeConfChange(
     change: Omit<ConfChange, 'id'>,
-    terms: Pick<ProposalTerms, 'caller'> = {},
+    conditions: Pick<ProposalConditions, 'caller'> = {},
   ): Promise<Outcome> {
-    const { node, ids, wait } = this.#parts
+    const { node, ids, wait } = this.#deps
     const id = ids.next()
     const deadlineMs = this.#deadline()
     const outcome = wait.register(id, deadlineMs)
     try {
-      node.proposeConfChange({ ...change, id }, { ...terms, deadlineMs })
+      node.proposeConfChange({ ...change, id }, { ...conditions, deadlineMs })
     } catch (error) {
       wait.reject(id, error as Error)
     }
@@ -143,13 +147,13 @@ export class Proposer {
   }
 
   #deadline(): number {
-    return this.#parts.clock.now() + this.#timeoutMs
+    return this.#deps.clock.now() + this.#timeoutMs
   }
 }
 
-const low16 = 0xffffn
-const low40 = 0xff_ffff_ffffn
-const positive = 0x7fff_ffff_ffff_ffffn
+const low16Mask = 0xffffn
+const low40Mask = 0xff_ffff_ffffn
+const positiveInt64Mask = 0x7fff_ffff_ffff_ffffn
 
 /**
  * Ids for proposals and for leases that the server names. Unique across members and restarts
@@ -166,8 +170,8 @@ export class RequestIds {
 
   /** `startMs`: milliseconds since 1970 at which this member started. */
   constructor(memberId: bigint, startMs: number) {
-    this.#prefix = (memberId & low16) << 48n
-    this.#suffix = (BigInt(startMs) & low40) << 8n
+    this.#prefix = (memberId & low16Mask) << 48n
+    this.#suffix = (BigInt(startMs) & low40Mask) << 8n
   }
 
   next(): bigint {
@@ -177,7 +181,7 @@ export class RequestIds {
 
   /** A lease id: positive, so that it prints without a sign, and never 0. */
   nextLease(): bigint {
-    return this.next() & positive
+    return this.next() & positiveInt64Mask
   }
 }
 
@@ -189,27 +193,27 @@ const headerTag = 100 * 8 + 2
  *
  *     InternalRaftRequest{<field> message, 100 RequestHeader{1 ID, 2 username, 3 auth_revision}}
  */
-export function logEntry(
-  { id, who }: { id: bigint; who: Identity | undefined },
+export function encodeLogEntry(
+  { id, identity }: { id: bigint; identity: Identity | undefined },
   field: number,
   message: Uint8Array,
 ): Buffer {
-  const header = who === undefined ? undefined : headerOf(id, who)
+  const header = identity === undefined ? undefined : encodeHeader(id, identity)
   const headerSize = header?.length ?? idHeaderSizeMax
   const tag = field * 8 + 2
   const size = fieldSize(message.length, tag) + fieldSize(headerSize, headerTag)
   const data = Buffer.allocUnsafe(size)
-  const at = writeField(data, 0, tag, message)
-  if (header === undefined) return data.subarray(0, writeIdHeader(data, at, id))
-  writeField(data, at, headerTag, header)
+  const offset = writeField(data, 0, tag, message)
+  if (header === undefined) return data.subarray(0, writeIdHeader(data, offset, id))
+  writeField(data, offset, headerTag, header)
   return data
 }
 
-function headerOf(id: bigint, who: Identity): Uint8Array {
+function encodeHeader(id: bigint, identity: Identity): Uint8Array {
   return RequestHeader.encode({
     ID: id.toString(),
-    username: who.user,
-    auth_revision: String(who.revision),
+    username: identity.user,
+    auth_revision: String(identity.revision),
   }).finish()
 }
 
@@ -217,10 +221,10 @@ function headerOf(id: bigint, who: Identity): Uint8Array {
 const idHeaderSizeMax = 11
 
 /** By hand, because nearly every write has it; returns the offset behind it. */
-function writeIdHeader(into: Buffer, start: number, id: bigint): number {
-  const lengthAt = writeVarint(into, start, headerTag)
-  into[lengthAt + 1] = 0x08
-  const at = writeVarint64(into, lengthAt + 2, id)
-  into[lengthAt] = at - lengthAt - 1
-  return at
+function writeIdHeader(target: Buffer, start: number, id: bigint): number {
+  const lengthOffset = writeVarint(target, start, headerTag)
+  target[lengthOffset + 1] = 0x08
+  const offset = writeVarint64(target, lengthOffset + 2, id)
+  target[lengthOffset] = offset - lengthOffset - 1
+  return offset
 }

@@ -20,7 +20,7 @@ const pageBytes = 4096
 /** Two metas, the root and a first leaf: what an empty database takes, and one page to spare. */
 const emptyPages = 5
 /** Part of a page that keys and values fill when etcd writes it. */
-const pageFill = 0.9
+const pageFillRatio = 0.9
 
 export class DatabaseSize {
   #allocatedBytes = emptyPages * pageBytes
@@ -32,7 +32,7 @@ export class DatabaseSize {
   }
 
   get inUseBytes(): number {
-    return (emptyPages + Math.floor(this.#itemBytes() / pageFill / pageBytes)) * pageBytes
+    return (emptyPages + Math.floor(this.#itemBytes() / pageFillRatio / pageBytes)) * pageBytes
   }
 
   get allocatedBytes(): number {
@@ -56,7 +56,7 @@ class Quota {
   }
 
   /** A request that costs nothing always fits. */
-  hasRoomFor(costBytes: number): boolean {
+  fits(costBytes: number): boolean {
     if (costBytes === 0 || this.#limitBytes < 0) return true
     return this.#size.allocatedBytes + costBytes < this.#limitBytes
   }
@@ -65,9 +65,9 @@ class Quota {
 /** Undefined: there is room. @throws EtcdError noSpace or memoryFull, once the alarm is raised */
 export type QuotaCheck = (costBytes: number) => Promise<void> | undefined
 
-interface QuotaParts {
+interface QuotaDeps {
   size: DatabaseSize
-  memory: MemoryRoom
+  memory: MemoryBudget
   alarms: Alarms
   proposer: Proposer
   memberId: bigint
@@ -79,32 +79,33 @@ interface QuotaParts {
  * about what it has applied, as others may have a larger quota or more memory: that is kept, but
  * the member with the least room raises the alarm for all.
  */
-export function quotaCheck(config: ServerConfig, parts: QuotaParts): QuotaCheck {
-  const quota = new Quota(config.quotaBackendBytes || defaultQuotaBytes, parts.size)
-  const { memory, alarms, memberId } = parts
-  const isRaised = () => alarms.list(AlarmType.NOSPACE).some(({ memberId: id }) => id === memberId)
+export function newQuotaCheck(config: ServerConfig, deps: QuotaDeps): QuotaCheck {
+  const quota = new Quota(config.quotaBackendBytes || defaultQuotaBytes, deps.size)
+  const { memory, alarms, memberId } = deps
+  const isAlarmRaised = () =>
+    alarms.list(AlarmType.NOSPACE).some(({ memberId: id }) => id === memberId)
   /** Shared by those who find no room together. */
-  let raising: Promise<void> | undefined
+  let pendingAlarm: Promise<void> | undefined
   return (costBytes) => {
-    const hasMemory = costBytes === 0 || !(memory.isFull || isMemoryFull(parts))
-    if (hasMemory && quota.hasRoomFor(costBytes)) return undefined
-    if (raising === undefined && !isRaised()) {
-      if (!hasMemory) tellMemoryFull(parts)
-      raising = raiseNoSpace(parts).finally(() => {
-        raising = undefined
+    const hasMemory = costBytes === 0 || !(memory.isFull || isMemoryFull(deps))
+    if (hasMemory && quota.fits(costBytes)) return undefined
+    if (pendingAlarm === undefined && !isAlarmRaised()) {
+      if (!hasMemory) logMemoryFull(deps)
+      pendingAlarm = raiseNoSpaceAlarm(deps).finally(() => {
+        pendingAlarm = undefined
       })
     }
-    return Promise.resolve(raising).then(() => {
+    return Promise.resolve(pendingAlarm).then(() => {
       throw new EtcdError(hasMemory ? 'noSpace' : 'memoryFull')
     })
   }
 }
 
 /** Whether the alarm NOSPACE is about memory, and not about the database. */
-export const isMemoryFull = ({ alarms, memory }: Pick<QuotaParts, 'alarms' | 'memory'>): boolean =>
-  alarms.isActive(AlarmType.NOSPACE) && memory.isTight
+export const isMemoryFull = ({ alarms, memory }: Pick<QuotaDeps, 'alarms' | 'memory'>): boolean =>
+  alarms.isActive(AlarmType.NOSPACE) && memory.isNearlyFull
 
-async function raiseNoSpace({ proposer, memberId }: QuotaParts): Promise<void> {
+async function raiseNoSpaceAlarm({ proposer, memberId }: QuotaDeps): Promise<void> {
   const alarm = AlarmRequest.encode({
     action: AlarmAction.ACTIVATE,
     memberID: memberId.toString(),
@@ -113,7 +114,7 @@ async function raiseNoSpace({ proposer, memberId }: QuotaParts): Promise<void> {
   await proposer.propose(requestField.alarm, alarm.finish())
 }
 
-function tellMemoryFull({ log, memory }: QuotaParts): void {
+function logMemoryFull({ log, memory }: QuotaDeps): void {
   const { heapBytes, totalBytes } = memory.limits
   log.error('memory is full: delete keys and compact, or start with more memory', {
     'heap-limit': heapBytes,
@@ -153,9 +154,9 @@ function memoryLimits(): MemoryLimits {
 const baseHeapBytes = 24 * 1024 * 1024
 const baseTotalBytes = 96 * 1024 * 1024
 /** Part of a limit that may be used: V8 needs some to collect garbage in good time. */
-const usablePart = 0.85
+const usableFraction = 0.85
 
-export class MemoryRoom {
+export class MemoryBudget {
   readonly #memory: () => StoreMemory
   readonly limits: MemoryLimits
 
@@ -165,20 +166,20 @@ export class MemoryRoom {
   }
 
   get isFull(): boolean {
-    return this.#takes(usablePart)
+    return this.#exceeds(usableFraction)
   }
 
   /** It was full, or nearly: the reason of an alarm that is still raised. */
-  get isTight(): boolean {
-    return this.#takes(usablePart * 0.9)
+  get isNearlyFull(): boolean {
+    return this.#exceeds(usableFraction * 0.9)
   }
 
   /** Whether the keys, and the deletion of each, take more than this part of a limit. */
-  #takes(part: number): boolean {
+  #exceeds(fraction: number): boolean {
     const { heapBytes, bufferBytes, deletionHeapBytes, deletionBufferBytes } = this.#memory()
     const heap = baseHeapBytes + heapBytes + deletionHeapBytes
     const buffers = bufferBytes + deletionBufferBytes
     const total = baseTotalBytes + heapBytes + deletionHeapBytes + buffers
-    return heap > part * this.limits.heapBytes || total > part * this.limits.totalBytes
+    return heap > fraction * this.limits.heapBytes || total > fraction * this.limits.totalBytes
   }
 }

@@ -6,7 +6,7 @@ import type { Membership } from './membership/membership.js'
 import type { Platform } from './platform.js'
 import { RawNode } from './raft/raw-node.js'
 import type { MemoryStorage } from './raft/storage.js'
-import type { Recovered } from './recovery/recover.js'
+import type { RecoveredMember } from './recovery/recover.js'
 
 /** Appends in flight to one follower, and the entries in one of them: etcd's figures. */
 const inflightMax = 512
@@ -14,7 +14,11 @@ const messageBytesMax = 1024 * 1024
 /** etcd has none: a follower that stands still could hold 512 MiB of the leader's log. */
 const inflightBytesMax = 64 * messageBytesMax
 
-export function newRaft(config: ServerConfig, recovered: Recovered, { random }: Platform): RawNode {
+export function newRaft(
+  config: ServerConfig,
+  recovered: RecoveredMember,
+  { random }: Platform,
+): RawNode {
   return new RawNode({
     id: recovered.memberId,
     electionTicks: Math.ceil(config.electionTimeoutMs / config.heartbeatIntervalMs),
@@ -31,7 +35,7 @@ export function newRaft(config: ServerConfig, recovered: Recovered, { random }: 
 }
 
 /** What a lone member keeps: a second member may come, and gets a snapshot anyway. */
-const alone = { entries: 100, bytes: 1024 * 1024 }
+const singleMemberRetention = { entries: 100, bytes: 1024 * 1024 }
 
 /**
  * Forgets entries once twice as many are there as are kept, or twice their bytes, so that it is
@@ -45,13 +49,16 @@ export function trimLog(
   catchUpEntries: number,
 ): void {
   // By size as well: etcd limits the number of entries alone, and 5,000 of the largest are 7.5 GB.
-  const others = { entries: catchUpEntries, bytes: inflightBytesMax }
-  const { entries, bytes } = membership.size > 1 ? others : alone
-  const kept = Math.min(entries, catchUpEntries)
-  const isLong = index - log.firstIndex() >= 2 * kept
-  if (!isLong && log.bytes <= 2 * bytes) return
-  const last = Math.min(index, Math.max(isLong ? index - kept : 0, log.tailWithin(bytes) - 1))
-  if (last < log.firstIndex()) return
+  const clusterRetention = { entries: catchUpEntries, bytes: inflightBytesMax }
+  const { entries, bytes } = membership.size > 1 ? clusterRetention : singleMemberRetention
+  const retainedEntries = Math.min(entries, catchUpEntries)
+  const hasTooManyEntries = index - log.firstIndex() >= 2 * retainedEntries
+  if (!hasTooManyEntries && log.bytes <= 2 * bytes) return
+  const compactIndex = Math.min(
+    index,
+    Math.max(hasTooManyEntries ? index - retainedEntries : 0, log.tailWithin(bytes) - 1),
+  )
+  if (compactIndex < log.firstIndex()) return
   log.createSnapshot(index, membership.confState(), Buffer.alloc(0))
-  log.compact(last)
+  log.compact(compactIndex)
 }

@@ -10,19 +10,19 @@
 
 import type { Clock } from '../platform/clock.js'
 import type { Log } from '../platform/log.js'
-import { millisecondsText } from '../protocol/etcd/duration.js'
+import { formatMilliseconds } from '../protocol/etcd/duration.js'
 import { EtcdError } from '../protocol/etcd/rpc-errors.js'
 
 /** A question may be repeated when its answer got lost: so often at the most. */
-const askAgainMs = 500
+const retryIntervalMs = 500
 
-interface ReadRoundsParts {
+interface ReadRoundsDeps {
   clock: Pick<Clock, 'now'>
   log: Log
   /** How long a read may wait. */
   requestTimeoutMs: number
   /** Passes a question on to raft; its answer brings the context back. */
-  ask(context: Buffer): void
+  sendReadIndex(context: Buffer): void
 }
 
 /** Reads that get their answer together share a promise, too. */
@@ -34,117 +34,121 @@ interface Batch {
 }
 
 export class ReadRounds {
-  readonly #parts: ReadRoundsParts
-  #next: Batch | undefined
-  #asked: { batch: Batch; context: bigint; askedMs: number; isLate: boolean } | undefined
-  #known: { index: number; batch: Batch }[] = []
-  #applied: number
-  #count = 0n
-  #slow = 0
-  #failed = 0
+  readonly #deps: ReadRoundsDeps
+  #nextBatch: Batch | undefined
+  #inFlight: { batch: Batch; context: bigint; sentAtMs: number; hasWarned: boolean } | undefined
+  #awaitingApply: { index: number; batch: Batch }[] = []
+  #appliedIndex: number
+  #lastContext = 0n
+  #slowCount = 0
+  #failedCount = 0
 
-  constructor(parts: ReadRoundsParts, applied: number) {
-    this.#parts = parts
-    this.#applied = applied
+  constructor(deps: ReadRoundsDeps, appliedIndex: number) {
+    this.#deps = deps
+    this.#appliedIndex = appliedIndex
   }
 
   /** Questions that took too long, and that were given up for another reason. */
-  get figures(): { slow: number; failed: number } {
-    return { slow: this.#slow, failed: this.#failed }
+  get stats(): { slow: number; failed: number } {
+    return { slow: this.#slowCount, failed: this.#failedCount }
   }
 
   /** @throws EtcdError timeout, and what fail() is given */
   join(): Promise<void> {
-    this.#next ??= newBatch(this.#parts.clock.now())
-    const { promise } = this.#next
-    this.ask()
+    this.#nextBatch ??= newBatch(this.#deps.clock.now())
+    const { promise } = this.#nextBatch
+    this.startRound()
     return promise
   }
 
   /** Asks for those who wait for it, unless a question is under way. */
-  ask(): void {
-    if (this.#asked !== undefined || this.#next === undefined) return
-    const batch = this.#next
-    this.#next = undefined
-    this.#asked = { batch, context: ++this.#count, askedMs: 0, isLate: false }
-    this.askAgain()
+  startRound(): void {
+    if (this.#inFlight !== undefined || this.#nextBatch === undefined) return
+    const batch = this.#nextBatch
+    this.#nextBatch = undefined
+    this.#inFlight = { batch, context: ++this.#lastContext, sentAtMs: 0, hasWarned: false }
+    this.resend()
   }
 
   /** Repeats the question under way, if any. */
-  askAgain(): void {
-    if (this.#asked === undefined) return
-    this.#asked.askedMs = this.#parts.clock.now()
+  resend(): void {
+    if (this.#inFlight === undefined) return
+    this.#inFlight.sentAtMs = this.#deps.clock.now()
     const context = Buffer.allocUnsafe(8)
-    context.writeBigUInt64BE(this.#asked.context)
-    this.#parts.ask(context)
+    context.writeBigUInt64BE(this.#inFlight.context)
+    this.#deps.sendReadIndex(context)
   }
 
   /** An answer of raft. A late one, to a question that was repeated or given up, is for nobody. */
-  answered(index: number, context: Buffer): void {
-    const asked = this.#asked
-    if (asked === undefined || context.readBigUInt64BE() !== asked.context) return
-    this.#asked = undefined
-    this.#known.push({ index, batch: asked.batch })
-    this.applied(this.#applied)
+  onReadIndex(index: number, context: Buffer): void {
+    const inFlight = this.#inFlight
+    if (inFlight === undefined || context.readBigUInt64BE() !== inFlight.context) return
+    this.#inFlight = undefined
+    this.#awaitingApply.push({ index, batch: inFlight.batch })
+    this.onApplied(this.#appliedIndex)
   }
 
   /** Everything up to `index` is applied. */
-  applied(index: number): void {
-    this.#applied = index
-    let first = this.#known[0]
+  onApplied(index: number): void {
+    this.#appliedIndex = index
+    let first = this.#awaitingApply[0]
     while (first !== undefined && first.index <= index) {
       first.batch.resolve()
-      this.#known.shift()
-      first = this.#known[0]
+      this.#awaitingApply.shift()
+      first = this.#awaitingApply[0]
     }
   }
 
   /** To be called now and then: gives up what took too long, repeats what may be lost. */
   tick(): void {
-    const now = this.#parts.clock.now()
-    const isOver = ({ startedMs }: Batch) => now - startedMs >= this.#parts.requestTimeoutMs
-    this.#known = this.#known.filter(({ batch }) => {
-      if (isOver(batch)) reject([batch], new EtcdError('timeout'))
-      return !isOver(batch)
+    const now = this.#deps.clock.now()
+    const isExpired = ({ startedMs }: Batch) => now - startedMs >= this.#deps.requestTimeoutMs
+    this.#awaitingApply = this.#awaitingApply.filter(({ batch }) => {
+      if (isExpired(batch)) reject([batch], new EtcdError('timeout'))
+      return !isExpired(batch)
     })
-    const asked = this.#asked
-    if (asked === undefined) return
-    if (isOver(asked.batch)) {
-      this.#asked = undefined
-      this.#slow++
-      this.#parts.log.warn(
+    const inFlight = this.#inFlight
+    if (inFlight === undefined) return
+    if (isExpired(inFlight.batch)) {
+      this.#inFlight = undefined
+      this.#slowCount++
+      this.#deps.log.warn(
         'timed out waiting for read index response (local node might have slow network)',
-        { timeout: millisecondsText(this.#parts.requestTimeoutMs) },
+        { timeout: formatMilliseconds(this.#deps.requestTimeoutMs) },
       )
-      reject([asked.batch], new EtcdError('timeout'))
-      this.ask()
-    } else if (now - asked.askedMs >= askAgainMs) {
-      if (!asked.isLate) {
-        this.#parts.log.warn('waiting for ReadIndex response took too long, retrying', {
-          'sent-request-id': asked.context,
-          'retry-timeout': millisecondsText(askAgainMs),
+      reject([inFlight.batch], new EtcdError('timeout'))
+      this.startRound()
+    } else if (now - inFlight.sentAtMs >= retryIntervalMs) {
+      if (!inFlight.hasWarned) {
+        this.#deps.log.warn('waiting for ReadIndex response took too long, retrying', {
+          'sent-request-id': inFlight.context,
+          'retry-timeout': formatMilliseconds(retryIntervalMs),
         })
       }
-      asked.isLate = true
-      this.askAgain()
+      inFlight.hasWarned = true
+      this.resend()
     }
   }
 
   /** Ends all waiting. */
   fail(error: EtcdError): void {
-    const batches = [this.#next, this.#asked?.batch, ...this.#known.map(({ batch }) => batch)]
-    if (this.#asked !== undefined) this.#failed++
-    this.#next = undefined
-    this.#asked = undefined
-    this.#known = []
+    const batches = [
+      this.#nextBatch,
+      this.#inFlight?.batch,
+      ...this.#awaitingApply.map(({ batch }) => batch),
+    ]
+    if (this.#inFlight !== undefined) this.#failedCount++
+    this.#nextBatch = undefined
+    this.#inFlight = undefined
+    this.#awaitingApply = []
     reject(batches, error)
   }
 }
 
 function newBatch(startedMs: number): Batch {
   let [resolve, reject]: [() => void, (error: Error) => void] = [() => {}, () => {}]
-  const promise = new Promise<void>((...both) => {
-    ;[resolve, reject] = both
+  const promise = new Promise<void>((...callbacks) => {
+    ;[resolve, reject] = callbacks
   })
   return { startedMs, promise, resolve, reject }
 }

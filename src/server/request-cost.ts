@@ -11,7 +11,7 @@ const putOverheadBytes = 256
 const leaseOverheadBytes = 64
 
 /** Of an entry of the log. */
-export function costOf({ put, txn, lease_grant }: InternalRaftRequest): number {
+export function requestCost({ put, txn, lease_grant }: InternalRaftRequest): number {
   if (put) return putCost(put)
   if (txn) return txnCost(txn)
   return lease_grant ? leaseGrantCost(lease_grant) : 0

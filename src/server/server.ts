@@ -4,25 +4,35 @@
 import { clusterVersion, etcdVersion } from '../protocol/etcd/version.js'
 import type { Handler, OpenCounts } from '../protocol/grpc/server/server.js'
 import { openDataDir } from '../storage/data-dir.js'
-import { memberHex } from '../storage/schema.js'
+import { formatMemberHex } from '../storage/schema.js'
 import { newTokens } from './auth-tokens.js'
-import { ClientPort, type Surroundings } from './client-port.js'
-import { ConfigError, firstMembers, listenAddress, type ServerConfig } from './config.js'
-import { checkInitially, corruptionParts } from './corruption.js'
+import { ClientPort, type EmbedOptions } from './client-port.js'
+import {
+  ConfigError,
+  initialClusterMembers,
+  parseListenAddress,
+  type ServerConfig,
+} from './config.js'
+import { corruptionCheckDeps, runInitialCorruptionCheck } from './corruption.js'
 import { Member } from './member.js'
 import { compareVersions } from './membership/cluster-version.js'
-import { askMembers, joinCluster } from './membership/join.js'
-import { registerPeers } from './metrics/peers.js'
-import { Metrics } from './metrics/registry.js'
+import { fetchPeerMembers, joinCluster } from './membership/join.js'
+import { registerPeerMetrics } from './metrics/peers.js'
+import { MetricsRegistry } from './metrics/registry.js'
 import { timedWal } from './metrics/timed-wal.js'
 import type { Network } from './network.js'
 import { HttpTransport } from './peer/http-transport.js'
 import { PeerTraffic } from './peer/traffic.js'
 import type { PeerTransport } from './peer/transport.js'
 import type { Platform } from './platform.js'
-import { emptyState, memoryMember, type Recovered, recoverMember } from './recovery/recover.js'
+import {
+  bootstrapInMemory,
+  emptyState,
+  type RecoveredMember,
+  recoverMember,
+} from './recovery/recover.js'
 import { defragmentAtStart } from './recovery/state-files.js'
-import type { ServiceParts } from './rpc/parts.js'
+import type { ServiceDeps } from './rpc/service-deps.js'
 import { clientTls, type PortTls, peerTls } from './tls/port.js'
 
 export interface Server {
@@ -33,7 +43,7 @@ export interface Server {
   /** Resolves with the reason if the member cannot go on; close() it then. */
   readonly failed: Promise<Error>
   /** What its services work with, for a program that embeds the server. */
-  readonly service: ServiceParts
+  readonly service: ServiceDeps
   /** By full path, as clients call them. */
   readonly methods: ReadonlyMap<string, Handler>
   /** How it reaches the other members; undefined for one that stays alone. */
@@ -55,44 +65,49 @@ export interface Server {
 export async function startServer(
   config: ServerConfig,
   platform: Platform,
-  around: Surroundings = {},
+  options: EmbedOptions = {},
 ): Promise<Server> {
-  const opened: (() => Promise<void>)[] = []
-  const own = <T extends { close(): Promise<void> }>(part: T): T => {
-    opened.push(() => part.close())
-    return part
+  const closers: (() => Promise<void>)[] = []
+  const track = <T extends { close(): Promise<void> }>(resource: T): T => {
+    closers.push(() => resource.close())
+    return resource
   }
   const close = async () => {
-    for (const closePart of opened.splice(0).reverse()) await closePart()
+    for (const closeResource of closers.splice(0).reverse()) await closeResource()
   }
   try {
-    const metrics = new Metrics()
-    const identity = await peerTls(config, platform)
-    const recovered = await recover(config, platform, identity, own)
-    own(recovered.wal)
+    const metrics = new MetricsRegistry()
+    const peerPortTls = await peerTls(config, platform)
+    const recovered = await recoverOrBootstrap(config, platform, peerPortTls, track)
+    track(recovered.wal)
     checkLearners(recovered)
     checkVersion(recovered)
     recovered.wal = timedWal(recovered.wal, metrics, platform)
-    const { isBackground = false } = around
-    const network = peerNetwork(config, recovered, platform, { identity, isBackground, metrics })
-    const member = own(new Member(config, recovered, platform, network))
-    await listenForPeers(config, member.transport, identity)
-    const port = own(new ClientPort(member.service, metrics, around))
-    const endpoints = await port.listen(around.tls ?? (await clientTls(config, platform)))
-    if (config.initialCorruptCheck) await checkInitially(corruptionParts(member.service))
-    member.start(advertised(config, endpoints))
-    await readiness(member, around.signal)
+    const { isBackground = false } = options
+    const network = newPeerNetwork(config, recovered, platform, {
+      identity: peerPortTls,
+      isBackground,
+      metrics,
+    })
+    const member = track(new Member(config, recovered, platform, network))
+    await listenForPeers(config, member.transport, peerPortTls)
+    const port = track(new ClientPort(member.service, metrics, options))
+    const endpoints = await port.listen(options.tls ?? (await clientTls(config, platform)))
+    if (config.initialCorruptCheck)
+      await runInitialCorruptionCheck(corruptionCheckDeps(member.service))
+    member.start(advertisedClientUrls(config, endpoints))
+    await waitUntilReady(member, options.signal)
     const { memberId, clusterId } = recovered
     const { service, failed } = member
     const { methods } = port
     const dropConnections = () => port.dropConnections()
     platform.log.info('ready to serve client requests', {
       'etcd-version': etcdVersion,
-      'local-member-id': memberHex(memberId),
-      'cluster-id': memberHex(clusterId),
+      'local-member-id': formatMemberHex(memberId),
+      'cluster-id': formatMemberHex(clusterId),
       'client-urls': endpoints,
     })
-    port.tellAddresses()
+    port.logAddresses()
     const kill = async () => {
       member.abandon()
       dropConnections()
@@ -102,7 +117,12 @@ export async function startServer(
     const parts = { service, methods, peers, dropConnections }
     const ids = { memberId, clusterId }
     return {
-      ...{ endpoints, failed, ...ids, ...parts, close, kill },
+      endpoints,
+      failed,
+      ...ids,
+      ...parts,
+      close,
+      kill,
       get open() {
         return port.open
       },
@@ -114,47 +134,50 @@ export async function startServer(
 }
 
 /** @throws why the member cannot go on, and the reason of the signal */
-async function readiness({ ready, failed }: Member, signal?: AbortSignal): Promise<void> {
-  const ended = new Promise<Error>((resolve) => {
-    const end = () => resolve(new Error('the start was given up', { cause: signal?.reason }))
-    if (signal?.aborted) end()
-    else signal?.addEventListener('abort', end, { once: true })
+async function waitUntilReady({ ready, failed }: Member, signal?: AbortSignal): Promise<void> {
+  const aborted = new Promise<Error>((resolve) => {
+    const onAbort = () => resolve(new Error('the start was given up', { cause: signal?.reason }))
+    if (signal?.aborted) onAbort()
+    else signal?.addEventListener('abort', onAbort, { once: true })
   })
-  await Promise.race([ready, Promise.race([failed, ended]).then((error) => Promise.reject(error))])
+  await Promise.race([
+    ready,
+    Promise.race([failed, aborted]).then((error) => Promise.reject(error)),
+  ])
 }
 
-async function recover(
+async function recoverOrBootstrap(
   config: ServerConfig,
   platform: Platform,
-  identity: PortTls | undefined,
-  own: <T extends { close(): Promise<void> }>(part: T) => T,
-): Promise<Recovered> {
+  peerPortTls: PortTls | undefined,
+  track: <T extends { close(): Promise<void> }>(resource: T) => T,
+): Promise<RecoveredMember> {
   const { files, log } = platform
   const tokens = await newTokens(config, platform)
   const newState = (clusterId: bigint) => emptyState(config, clusterId, { ...platform, tokens })
-  if (config.dataDir === undefined) return memoryMember(config, newState)
+  if (config.dataDir === undefined) return bootstrapInMemory(config, newState)
   const { walDir = `${config.dataDir}/member/wal` } = config
   // Once there is a log, it says who the members are. A new member is checked before anything is
   // written.
-  if (!(await files.exists(walDir))) firstMembers(config)
-  const dataDir = own(await openDataDir(config.dataDir, { files, log, walDir }))
-  const join = (asking: ServerConfig) => joinCluster(asking, identity?.dial)
+  if (!(await files.exists(walDir))) initialClusterMembers(config)
+  const dataDir = track(await openDataDir(config.dataDir, { files, log, walDir }))
+  const join = (joinConfig: ServerConfig) => joinCluster(joinConfig, peerPortTls?.dial)
   const recovered = await recoverMember(config, dataDir, newState, { files, log, join })
   await defragmentAtStart(config.bootstrapDefragThresholdMegabytes, recovered, platform)
   return recovered
 }
 
 /** Members with other limits would disagree on whether a learner was added. @throws ConfigError */
-function checkLearners({ state, remotes }: Recovered): void {
+function checkLearners({ state, remotes }: RecoveredMember): void {
   const { learnerCount, learnersMax } = state.membership
-  const heardOf = remotes.filter(({ isLearner }) => isLearner).length
-  if (Math.max(learnerCount, heardOf) <= learnersMax) return
+  const remoteLearnerCount = remotes.filter(({ isLearner }) => isLearner).length
+  if (Math.max(learnerCount, remoteLearnerCount) <= learnersMax) return
   const problem = 'membership: too many learner members in cluster'
   throw new ConfigError(`${problem}: --max-learners is ${learnersMax}`)
 }
 
 /** Members of a newer version may have written what this one misreads. @throws ConfigError */
-function checkVersion({ state }: Recovered): void {
+function checkVersion({ state }: RecoveredMember): void {
   const { agreedVersion } = state.membership
   if (agreedVersion === undefined || compareVersions(agreedVersion, clusterVersion) <= 0) return
   throw new ConfigError(
@@ -164,30 +187,33 @@ function checkVersion({ state }: Recovered): void {
 }
 
 /** Where clients are told to come: what was configured, unless it could not know the port. */
-function advertised(config: ServerConfig, endpoints: readonly string[]): readonly string[] {
-  const isFree = config.advertiseClientUrls.some((url) => /:0\/?$/.test(url))
-  return isFree ? endpoints : config.advertiseClientUrls
+function advertisedClientUrls(
+  config: ServerConfig,
+  endpoints: readonly string[],
+): readonly string[] {
+  const hasPortZero = config.advertiseClientUrls.some((url) => /:0\/?$/.test(url))
+  return hasPortZero ? endpoints : config.advertiseClientUrls
 }
 
 /** A member without a directory cannot take a snapshot, so it stays alone. */
-function peerNetwork(
+function newPeerNetwork(
   config: ServerConfig,
-  { memberId, clusterId }: Recovered,
+  { memberId, clusterId }: RecoveredMember,
   { clock, log }: Platform,
   {
-    identity,
+    identity: peerPortTls,
     isBackground,
     metrics,
-  }: { identity: PortTls | undefined; isBackground: boolean; metrics: Metrics },
+  }: { identity: PortTls | undefined; isBackground: boolean; metrics: MetricsRegistry },
 ): Network | undefined {
   if (config.dataDir === undefined || config.listenPeerUrls.length === 0) return undefined
-  const tls = identity === undefined ? {} : { tls: identity.dial }
+  const tls = peerPortTls === undefined ? {} : { tls: peerPortTls.dial }
   const traffic = new PeerTraffic()
-  registerPeers(metrics, traffic, memberId)
+  registerPeerMetrics(metrics, traffic, memberId)
   return {
-    ask: { ...tls, clusterId },
+    peerRequestOptions: { ...tls, clusterId },
     // Whatever cluster it is in now: who was lost may have been given other flags.
-    askMembers: ({ peerUrls }) => askMembers(peerUrls, tls),
+    fetchMembers: ({ peerUrls }) => fetchPeerMembers(peerUrls, tls),
     newTransport: (handlers) =>
       new HttpTransport({
         localId: memberId,
@@ -207,14 +233,14 @@ function peerNetwork(
 async function listenForPeers(
   { listenPeerUrls }: ServerConfig,
   transport: PeerTransport | undefined,
-  identity: PortTls | undefined,
+  peerPortTls: PortTls | undefined,
 ): Promise<void> {
   for (const url of listenPeerUrls) {
-    const { at, isTls } = listenAddress(url)
-    if (isTls && identity === undefined) {
+    const { at, isTls } = parseListenAddress(url)
+    if (isTls && peerPortTls === undefined) {
       const flags = '--peer-cert-file and --peer-key-file, or --peer-auto-tls'
       throw new ConfigError(`--listen-peer-urls: TLS needs ${flags}: ${url}`)
     }
-    await transport?.listen(isTls && identity ? { ...at, tls: identity.listen } : at)
+    await transport?.listen(isTls && peerPortTls ? { ...at, tls: peerPortTls.listen } : at)
   }
 }

@@ -3,7 +3,7 @@
 import type { LogLevel } from '../platform/log.js'
 
 /** The value of each kind of setting. */
-export interface Values {
+export interface SettingValues {
   text: string
   /** Undefined: there is none. */
   directory: string | undefined
@@ -42,7 +42,7 @@ export type TokenConfig =
     }
 
 /** How a setting is called and what it is for, whether or not it sets anything here. */
-export interface Named {
+export interface SettingDescription {
   readonly flag: string
   readonly about: string
   /** Flags that it was before. Help does not show them. */
@@ -53,9 +53,9 @@ export interface Named {
   readonly isKeyOnly?: boolean
 }
 
-interface More extends Partial<Named> {
+interface SettingOptions extends Partial<SettingDescription> {
   /** Etcd had it as an experimental flag first. */
-  readonly wasTried?: boolean
+  readonly wasExperimental?: boolean
   /** The texts that a choice allows. */
   readonly options?: readonly string[]
   /** An empty text stands for the default. */
@@ -68,10 +68,10 @@ interface More extends Partial<Named> {
   readonly log?: true | string
 }
 
-export interface Setting<T = unknown> extends Named, More {
+export interface Setting<T = unknown> extends SettingDescription, SettingOptions {
   readonly flag: string
   readonly about: string
-  readonly kind: keyof Values | 'choice'
+  readonly kind: keyof SettingValues | 'choice'
   /** The default. */
   readonly value: T
 }
@@ -84,32 +84,35 @@ export type ConfigOf<T extends Settings> = {
 }
 
 /** Its flag may follow from its name in the table. */
-type Row<T> = Omit<Setting<T>, 'flag'> & { readonly flag?: string }
-export type Rows = Readonly<Record<string, Row<unknown>>>
-export type WithFlags<T extends Rows> = {
-  readonly [K in keyof T]: T[K] extends Row<infer V> ? Setting<V> : never
+type SettingRow<T> = Omit<Setting<T>, 'flag'> & { readonly flag?: string }
+export type SettingRows = Readonly<Record<string, SettingRow<unknown>>>
+export type WithFlags<T extends SettingRows> = {
+  readonly [K in keyof T]: T[K] extends SettingRow<infer V> ? Setting<V> : never
 }
 
 /** `heartbeatIntervalMs` is --heartbeat-interval. */
-const flagOf = (name: string): string =>
+const defaultFlagName = (name: string): string =>
   name.replace(/(Ms|Seconds|Years)$/, '').replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)
 
-export function withFlags<T extends Rows>(rows: T): WithFlags<T> {
-  const settings = Object.entries(rows).map(([name, { wasTried, ...row }]) => {
-    const { flag = flagOf(name) } = row
-    return [name, { flag, ...(wasTried && { former: [`experimental-${flag}`] }), ...row }]
+export function withFlags<T extends SettingRows>(rows: T): WithFlags<T> {
+  const settings = Object.entries(rows).map(([name, { wasExperimental, ...row }]) => {
+    const { flag = defaultFlagName(name) } = row
+    return [name, { flag, ...(wasExperimental && { former: [`experimental-${flag}`] }), ...row }]
   })
   return Object.fromEntries(settings) as WithFlags<T> // the same names, each with its row
 }
 
-type NewRow<T> = (value: T, about: string, more?: More) => Row<T>
+type RowFactory<T> = (value: T, about: string, extraOptions?: SettingOptions) => SettingRow<T>
 
 const kind =
-  <K extends keyof Values>(kind: K, always: More = {}): NewRow<Values[K]> =>
-  (value, about, more) => ({ kind, value, about, ...always, ...more })
+  <K extends keyof SettingValues>(
+    kind: K,
+    kindOptions: SettingOptions = {},
+  ): RowFactory<SettingValues[K]> =>
+  (value, about, extraOptions) => ({ kind, value, about, ...kindOptions, ...extraOptions })
 
 /** Makes a row of a table of settings, by kind. */
-export const row: { readonly [K in keyof Values]: NewRow<Values[K]> } = {
+export const row: { readonly [K in keyof SettingValues]: RowFactory<SettingValues[K]> } = {
   text: kind('text'),
   directory: kind('directory'),
   file: kind('file'),
@@ -132,8 +135,12 @@ export const row: { readonly [K in keyof Values]: NewRow<Values[K]> } = {
 /** A row whose text is one of a few. */
 export const choice =
   <T extends string>(options: readonly T[]) =>
-  <D extends T | undefined>(value: D, about: string, more?: More): Row<T | D> => {
-    return { kind: 'choice', options, value, about, isEmptyDefault: true, ...more }
+  <D extends T | undefined>(
+    value: D,
+    about: string,
+    extraOptions?: SettingOptions,
+  ): SettingRow<T | D> => {
+    return { kind: 'choice', options, value, about, isEmptyDefault: true, ...extraOptions }
   }
 
 export const defaultsOf = <T extends Settings>(settings: T): ConfigOf<T> =>

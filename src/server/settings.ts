@@ -9,8 +9,8 @@ import {
   type ConfigOf,
   choice,
   defaultsOf,
-  type Rows,
   row,
+  type SettingRows,
   type Settings,
   type WithFlags,
   withFlags,
@@ -23,15 +23,19 @@ const peerUrl = 'http://localhost:2380'
 const clientUrl = 'http://localhost:2379'
 
 const log = { log: true } as const
-const needed = { isEmptyDefault: true, log: true } as const
+const nonEmptyAndLogged = { isEmptyDefault: true, log: true } as const
 const zeroIsDefault = { isZeroDefault: true } as const
-const tried = { wasTried: true } as const
+const experimental = { wasExperimental: true } as const
 
 const member = withFlags({
   name: text('default', 'name of this member', log),
   dataDir: directory('default.etcd', 'directory of this member; empty: keep nothing', log),
   walDir: directory(undefined, 'directory of the log', log),
-  listenClientUrls: urls([clientUrl], 'where to listen for clients; port 0: a free one', needed),
+  listenClientUrls: urls(
+    [clientUrl],
+    'where to listen for clients; port 0: a free one',
+    nonEmptyAndLogged,
+  ),
   listenClientHttpUrls: urls([], 'where to serve HTTP apart from gRPC'),
   /** Empty: no other member can reach this one, so it stays alone. */
   listenPeerUrls: urls([peerUrl], 'where to listen for other members; empty: nowhere', log),
@@ -41,11 +45,14 @@ const member = withFlags({
   electionTimeoutMs: ms(1000, 'milliseconds without a leader', log),
   /** What has been applied since does not count. */
   snapshotCount: int(10_000, 'entries that the database file may lack', {
-    ...{ ...zeroIsDefault, ...log },
+    ...zeroIsDefault,
+    ...log,
   }),
   /** Behind the applied index, in memory. */
   snapshotCatchupEntries: int(5_000, 'entries kept for slow followers', {
-    ...{ ...zeroIsDefault, ...log, ...tried },
+    ...zeroIsDefault,
+    ...log,
+    ...experimental,
     keys: ['experimental-snapshot-catch-up-entries'],
   }),
   /** Negative: no limit. */
@@ -53,7 +60,7 @@ const member = withFlags({
   bootstrapDefragThresholdMegabytes: signed(
     0,
     'unused MB in the database file from which a start rewrites it; 0: never',
-    tried,
+    experimental,
   ),
   /** Counted as the request stands in the log. */
   maxRequestBytes: int(1.5 * 1024 * 1024, 'largest request', log),
@@ -68,7 +75,7 @@ const member = withFlags({
   grpcKeepaliveTimeoutMs: duration(20_000, 'time to answer before it is cut'),
   watchProgressNotifyIntervalMs: duration(10 * 60 * 1000, 'between progress reports', {
     ...zeroIsDefault,
-    ...tried,
+    ...experimental,
   }),
   enableGrpcGateway: toggle(true, 'serve the API as JSON, too'),
   /** For throw-away servers only. */
@@ -76,8 +83,8 @@ const member = withFlags({
 })
 
 const cluster = withFlags({
-  initialAdvertisePeerUrls: urls([peerUrl], 'where members are told to come', needed),
-  advertiseClientUrls: urls([clientUrl], 'where clients are told to come', needed),
+  initialAdvertisePeerUrls: urls([peerUrl], 'where members are told to come', nonEmptyAndLogged),
+  advertiseClientUrls: urls([clientUrl], 'where clients are told to come', nonEmptyAndLogged),
   /** This member included. */
   initialCluster: text(`default=${peerUrl}`, 'members of a new cluster: name=url,...', log),
   // Who leaves it empty by mistake may have meant to join.
@@ -106,14 +113,16 @@ const cluster = withFlags({
     gate: 'LeaseCheckpointPersist',
   }),
   corruptCheckTimeMs: duration(0, 'between comparisons; 0: none', {
-    ...{ ...tried, log: 'corrupt-check-time-interval' },
+    ...experimental,
+    log: 'corrupt-check-time-interval',
   }),
   strictReconfigCheck: toggle(
     true,
     'refuse changes of the membership that would cost the majority',
   ),
   maxLearners: int(1, 'learners at a time; the same for all members', {
-    ...{ ...tried, ...log },
+    ...experimental,
+    ...log,
   }),
 })
 
@@ -126,26 +135,27 @@ const compaction = withFlags({
     gate: 'CompactHashCheck',
   }),
   compactHashCheckTimeMs: duration(60_000, 'between these comparisons', {
-    ...{ ...tried, log: 'compact-check-time-interval' },
+    ...experimental,
+    log: 'compact-check-time-interval',
   }),
 })
 
 /** Files have a section for each port, with names that do not tell the port again. */
-function inSection<T extends Rows>(section: string, rows: T): WithFlags<T> {
-  const placed = Object.entries(withFlags(rows)).map(([name, setting]) => {
+function inSection<T extends SettingRows>(section: string, rows: T): WithFlags<T> {
+  const entries = Object.entries(withFlags(rows)).map(([name, setting]) => {
     const key = setting.flag.replace(/^(client-cert-(?=allowed)|peer-(cert-(?=allowed))?)/, '')
     return [name, { keys: [`${section}.${key}`], ...setting }]
   })
-  return Object.fromEntries(placed) as WithFlags<T> // the same names, and rows of the same types
+  return Object.fromEntries(entries) as WithFlags<T> // the same names, and rows of the same types
 }
 
-const pem = (about: string) => file(undefined, about)
+const pemFile = (about: string) => file(undefined, about)
 
 /** For URLs of https and unixs. */
 const clientPort = inSection('client-transport-security', {
-  certFile: pem('certificate of the client port'),
-  keyFile: pem('private key of the client port'),
-  trustedCaFile: pem('authority that clients must be vouched for by'),
+  certFile: pemFile('certificate of the client port'),
+  keyFile: pemFile('private key of the client port'),
+  trustedCaFile: pemFile('authority that clients must be vouched for by'),
   clientCertAuth: toggle(false, "take a certificate's common name for its user"),
   autoTls: toggle(false, 'make a certificate for the client port'),
   clientCertAllowedCn: names([], "common names that clients' certificates may have", {
@@ -158,12 +168,12 @@ const clientPort = inSection('client-transport-security', {
 })
 
 const peerPort = inSection('peer-transport-security', {
-  peerCertFile: pem('certificate shown to other members'),
-  peerKeyFile: pem('private key of that certificate'),
-  peerTrustedCaFile: pem('authority of the other members'),
+  peerCertFile: pemFile('certificate shown to other members'),
+  peerKeyFile: pemFile('private key of that certificate'),
+  peerTrustedCaFile: pemFile('authority of the other members'),
   peerClientCertAuth: toggle(false, 'with an authority members are always checked'),
-  peerClientCertFile: pem('certificate shown when dialling members, when it is another'),
-  peerClientKeyFile: pem('private key of that certificate'),
+  peerClientCertFile: pemFile('certificate shown when dialling members, when it is another'),
+  peerClientKeyFile: pemFile('private key of that certificate'),
   peerCertAllowedCn: commonNames([], 'common names that other members may have'),
   peerCertAllowedHostname: names([], "hosts that other members' certificates may be for"),
   peerCrlFile: file(undefined, 'certificates of members that were revoked', {
@@ -172,7 +182,7 @@ const peerPort = inSection('peer-transport-security', {
   peerSkipClientSanVerification: toggle(
     false,
     'let members come from addresses that their certificates do not name',
-    tried,
+    experimental,
   ),
   /** Nobody checks whose it is. */
   peerAutoTls: toggle(false, 'make a certificate for the other members'),
@@ -212,12 +222,12 @@ const monitoring = withFlags({
   warningApplyDurationMs: duration(
     100,
     'warn of requests that take longer to apply or to read',
-    tried,
+    experimental,
   ),
   warningUnaryRequestDurationMs: duration(
     300,
     'warn of calls that take longer, waiting included',
-    tried,
+    experimental,
   ),
 })
 
@@ -226,7 +236,8 @@ export const logSettings = withFlags({
   level: level('info', 'debug, info, warn, error, panic or fatal', { flag: 'log-level' }),
   outputs: names(['default'], 'stderr, stdout and files that the log goes to', {
     flag: 'log-outputs',
-    ...{ former: ['log-output'], isEmptyDefault: true },
+    former: ['log-output'],
+    isEmptyDefault: true,
   }),
   format: choice(['json', 'console'])('json', 'json, or console: for people', {
     flag: 'log-format',
@@ -240,7 +251,11 @@ export const logSettings = withFlags({
 })
 
 export const settings = {
-  ...{ ...member, ...cluster, ...compaction, ...access, ...monitoring },
+  ...member,
+  ...cluster,
+  ...compaction,
+  ...access,
+  ...monitoring,
 }
 
 /** In the order of the manual. */

@@ -12,9 +12,14 @@
 import path from 'node:path'
 import type { Files } from '../platform/files.js'
 import type { Log } from '../platform/log.js'
-import { type LockOwner, lockedByEtcd, takeLock, thisProcess } from './dir-lock.js'
-import { DataDirError, unusable } from './errors.js'
-import { parseSegmentName, unfinishedName } from './wal/segment.js'
+import {
+  acquireLock,
+  currentProcessOwner,
+  findFileLockedByEtcd,
+  type LockOwner,
+} from './dir-lock.js'
+import { DataDirError, toDataDirError } from './errors.js'
+import { parseSegmentName, tempSegmentName } from './wal/segment.js'
 
 export { DataDirError } from './errors.js'
 
@@ -54,15 +59,15 @@ export async function openDataDir(dir: string, options: DataDirOptions): Promise
   const snapDir = `${memberDir}/snap`
   const walDir = options.walDir?.replace(/(?<=.)\/+$/, '') ?? `${memberDir}/wal`
   const paths: Paths = { dir, memberDir, snapDir, walDir, dbFile: `${snapDir}/db` }
-  await checkKind(paths, options)
-  await makeWritable(paths, options)
-  const owner = options.owner ?? (await thisProcess(files))
-  const unlock = await takeLock(`${memberDir}/tsctl.lock`, owner, files)
+  await checkDirEntries(paths, options)
+  await ensureWritableDirs(paths, options)
+  const owner = options.owner ?? (await currentProcessOwner(files))
+  const unlock = await acquireLock(`${memberDir}/tsctl.lock`, owner, files)
   try {
-    await checkNoEtcd(paths, files)
+    await checkNotUsedByEtcd(paths, files)
     await removeLeftovers(paths, files)
-    const found = await checkComplete(paths, options)
-    return { dir, snapDir, walDir, dbFile: paths.dbFile, ...found, close: unlock }
+    const contents = await checkComplete(paths, options)
+    return { dir, snapDir, walDir, dbFile: paths.dbFile, ...contents, close: unlock }
   } catch (error) {
     await unlock()
     throw error
@@ -74,85 +79,86 @@ interface Paths extends Pick<DataDir, 'dir' | 'snapDir' | 'walDir' | 'dbFile'> {
 }
 
 /** What every file system may have at its top, and what is made to see if it can be written to. */
-const harmless = ['lost+found', '.touch']
+const ignoredNames = ['lost+found', '.touch']
 
 /** Like etcd, a member does not mind files of others: homes, mounts and images bring their own. */
-async function checkKind(paths: Paths, { files, log }: DataDirOptions): Promise<void> {
+async function checkDirEntries(paths: Paths, { files, log }: DataDirOptions): Promise<void> {
   const { dir, walDir } = paths
-  const names = await namesIn(dir, 'data-dir', files)
+  const names = await listIfExists(dir, 'data-dir', files)
   if (names.includes('proxy')) {
     throw new DataDirError(`data-dir "${dir}" was used by an etcd proxy: it holds "proxy"`)
   }
-  const known = new Set([...harmless, 'member', 'fixtures'])
-  const others = names.filter((name) => !known.has(name) && `${dir}/${name}` !== walDir)
-  if (others.length > 0) log.warn('found names that are not of etcd', { dir, names: others })
-  await namesIn(walDir, 'wal-dir', files)
+  const knownNames = new Set([...ignoredNames, 'member', 'fixtures'])
+  const unknownNames = names.filter((name) => !knownNames.has(name) && `${dir}/${name}` !== walDir)
+  if (unknownNames.length > 0)
+    log.warn('found names that are not of etcd', { dir, names: unknownNames })
+  await listIfExists(walDir, 'wal-dir', files)
 }
 
 /** None for a directory that is not there. */
-async function namesIn(dir: string, what: string, files: Files): Promise<string[]> {
+async function listIfExists(dir: string, label: string, files: Files): Promise<string[]> {
   try {
     const stat = await files.stat(dir)
     if (stat === undefined) return []
-    if (!stat.isDirectory) throw new DataDirError(`${what} "${dir}" is a file, not a directory`)
+    if (!stat.isDirectory) throw new DataDirError(`${label} "${dir}" is a file, not a directory`)
     return await files.list(dir)
   } catch (error) {
-    throw unusable('read', dir, error)
+    throw toDataDirError('read', dir, error)
   }
 }
 
-async function makeWritable(paths: Paths, { files, log }: DataDirOptions): Promise<void> {
+async function ensureWritableDirs(paths: Paths, { files, log }: DataDirOptions): Promise<void> {
   const { dir, memberDir, snapDir, walDir } = paths
-  const made: string[] = []
-  const found: string[] = []
-  for (const each of [dir, memberDir, snapDir]) {
+  const createdDirs: string[] = []
+  const existingDirs: string[] = []
+  for (const directory of [dir, memberDir, snapDir]) {
     try {
-      const stat = await files.stat(each)
+      const stat = await files.stat(directory)
       if (stat === undefined) {
-        await files.makeDir(each)
-        made.push(each)
+        await files.makeDir(directory)
+        createdDirs.push(directory)
         continue
       }
-      found.push(each)
+      existingDirs.push(directory)
       if ((stat.mode & 0o077) !== 0) {
         const mode = stat.mode.toString(8)
-        log.warn('directory is open to others, 0700 is wanted', { dir: each, mode })
+        log.warn('directory is open to others, 0700 is wanted', { dir: directory, mode })
       }
     } catch (error) {
-      throw unusable('create', each, error)
+      throw toDataDirError('create', directory, error)
     }
   }
   // All at once: they are in one journal, whose first sync is that of the others.
-  await Promise.all(made.map((each) => syncParent(each, files)))
-  if (await files.exists(walDir)) found.push(walDir)
-  for (const each of found) await touch(each, files)
+  await Promise.all(createdDirs.map((directory) => syncParent(directory, files)))
+  if (await files.exists(walDir)) existingDirs.push(walDir)
+  for (const directory of existingDirs) await checkWritable(directory, files)
 }
 
-async function syncParent(made: string, files: Files): Promise<void> {
+async function syncParent(createdDir: string, files: Files): Promise<void> {
   try {
-    await files.syncDir(path.dirname(made))
+    await files.syncDir(path.dirname(createdDir))
   } catch (error) {
-    throw unusable('create', made, error)
+    throw toDataDirError('create', createdDir, error)
   }
 }
 
-async function touch(dir: string, files: Files): Promise<void> {
+async function checkWritable(dir: string, files: Files): Promise<void> {
   const file = `${dir}/.touch`
   try {
     await files.remove(file)
     await (await files.open(file, 'create')).close()
     await files.remove(file)
   } catch (error) {
-    throw unusable('write to', dir, error)
+    throw toDataDirError('write to', dir, error)
   }
 }
 
-async function checkNoEtcd({ dir, dbFile, walDir }: Paths, files: Files): Promise<void> {
+async function checkNotUsedByEtcd({ dir, dbFile, walDir }: Paths, files: Files): Promise<void> {
   const segments = (await segmentNames(walDir, files)).map((name) => `${walDir}/${name}`)
-  const held = await lockedByEtcd([dbFile, ...segments], files)
-  if (held === undefined) return
-  const who = held.pid === undefined ? 'another process' : `process ${held.pid}`
-  throw new DataDirError(`data-dir "${dir}" is in use by ${who}, which locks ${held.file}`)
+  const lockedFile = await findFileLockedByEtcd([dbFile, ...segments], files)
+  if (lockedFile === undefined) return
+  const holder = lockedFile.pid === undefined ? 'another process' : `process ${lockedFile.pid}`
+  throw new DataDirError(`data-dir "${dir}" is in use by ${holder}, which locks ${lockedFile.file}`)
 }
 
 /** Half-written files of a process that was stopped. */
@@ -168,31 +174,37 @@ async function checkComplete(
 ): Promise<Pick<DataDir, 'fresh' | 'hasLog' | 'hasDb' | 'hasUnfinishedLog'>> {
   const { dir, memberDir, snapDir, walDir, dbFile } = paths
   const segments = await segmentNames(walDir, files)
-  const inSnap = await files.list(snapDir)
-  const hasDb = inSnap.includes('db')
-  const hasSnap = inSnap.some((name) => /\.snap(\.db)?$/.test(name))
+  const snapDirNames = await files.list(snapDir)
+  const hasDb = snapDirNames.includes('db')
+  const hasSnap = snapDirNames.some((name) => /\.snap(\.db)?$/.test(name))
   if (segments.length === 0) {
-    const elsewhere = `${memberDir}/wal`
-    const isElsewhere = walDir !== elsewhere && (await segmentNames(elsewhere, files)).length > 0
-    if (hasSnap || isElsewhere) {
-      const hint = isElsewhere ? `; one is in ${elsewhere}` : ''
+    const defaultWalDir = `${memberDir}/wal`
+    const isInDefaultDir =
+      walDir !== defaultWalDir && (await segmentNames(defaultWalDir, files)).length > 0
+    if (hasSnap || isInDefaultDir) {
+      const hint = isInDefaultDir ? `; one is in ${defaultWalDir}` : ''
       throw new DataDirError(`data-dir "${dir}" holds data but no log in ${walDir}${hint}`)
     }
-    return { fresh: !hasDb, hasLog: false, hasDb, hasUnfinishedLog: await isBegun(walDir, files) }
+    return {
+      fresh: !hasDb,
+      hasLog: false,
+      hasDb,
+      hasUnfinishedLog: await hasPartialWal(walDir, files),
+    }
   }
-  const found = { fresh: false, hasLog: true, hasDb, hasUnfinishedLog: false }
-  if (hasDb || inSnap.some((name) => name.endsWith('.snap.db'))) return found
+  const contents = { fresh: false, hasLog: true, hasDb, hasUnfinishedLog: false }
+  if (hasDb || snapDirNames.some((name) => name.endsWith('.snap.db'))) return contents
   const first = parseSegmentName(segments[0] ?? '')
   if (hasSnap || first?.sequence !== 0) {
     throw new DataDirError(`data-dir "${dir}" holds a log but no ${dbFile}, which it builds on`)
   }
   log.warn('no db beside the log; the log will be replayed from its start', { dir })
-  return found
+  return contents
 }
 
 /** Earlier releases, and etcd, make a first log in a directory beside its place. */
-async function isBegun(walDir: string, files: Files): Promise<boolean> {
-  return (await files.exists(`${walDir}/${unfinishedName}`)) || files.exists(`${walDir}.tmp`)
+async function hasPartialWal(walDir: string, files: Files): Promise<boolean> {
+  return (await files.exists(`${walDir}/${tempSegmentName}`)) || files.exists(`${walDir}.tmp`)
 }
 
 async function segmentNames(walDir: string, files: Files): Promise<string[]> {

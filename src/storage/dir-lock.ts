@@ -7,22 +7,23 @@
 import path from 'node:path'
 import { systemClock } from '../platform/clock.js'
 import type { Files } from '../platform/files.js'
-import { DataDirError, unusable } from './errors.js'
+import { DataDirError, toDataDirError } from './errors.js'
 
 /** Takes the lock; the function returned gives it back. */
-export async function takeLock(
+export async function acquireLock(
   file: string,
   owner: LockOwner,
   files: Files,
 ): Promise<() => Promise<void>> {
   if (!(await createLock(file, owner.identity, files))) {
-    await removeStale(file, owner, files)
-    if (!(await createLock(file, owner.identity, files))) throw inUse(file, 'another process')
+    await removeStaleLock(file, owner, files)
+    if (!(await createLock(file, owner.identity, files))) throw inUseError(file, 'another process')
   }
   // Another start that saw the file before our name was in it has taken it for a leftover.
-  if ((await textOf(file, files)) !== owner.identity) throw inUse(file, 'another process')
+  if ((await readTrimmedFile(file, files)) !== owner.identity)
+    throw inUseError(file, 'another process')
   return async () => {
-    if ((await textOf(file, files)) === owner.identity) await files.remove(file)
+    if ((await readTrimmedFile(file, files)) === owner.identity) await files.remove(file)
   }
 }
 
@@ -33,7 +34,7 @@ async function createLock(file: string, identity: string, files: Files): Promise
       await handle.write([Buffer.from(`${identity}\n`)], 0)
     } catch (error) {
       await files.remove(file)
-      throw unusable('write to', path.dirname(file), error)
+      throw toDataDirError('write to', path.dirname(file), error)
     } finally {
       await handle.close()
     }
@@ -45,48 +46,50 @@ async function createLock(file: string, identity: string, files: Files): Promise
 }
 
 /** Takes a lock of a dead process out of the way. Throws if its owner lives. */
-async function removeStale(file: string, owner: LockOwner, files: Files): Promise<void> {
-  const found = await textOf(file, files)
-  if (found === undefined) return
-  if (found !== '' && (await owner.isAlive(found))) throw inUse(file, `process ${pidOf(found)}`)
+async function removeStaleLock(file: string, owner: LockOwner, files: Files): Promise<void> {
+  const holderIdentity = await readTrimmedFile(file, files)
+  if (holderIdentity === undefined) return
+  if (holderIdentity !== '' && (await owner.isAlive(holderIdentity)))
+    throw inUseError(file, `process ${pidFromIdentity(holderIdentity)}`)
   // Another start may have found the same and be ahead of us: what is moved away must be what
   // was looked at, or else goes back.
-  const aside = `${file}.${pidOf(owner.identity)}`
-  await files.rename(file, aside)
-  if ((await textOf(aside, files)) !== found) {
-    await files.rename(aside, file)
-    throw inUse(file, 'another process')
+  const asidePath = `${file}.${pidFromIdentity(owner.identity)}`
+  await files.rename(file, asidePath)
+  if ((await readTrimmedFile(asidePath, files)) !== holderIdentity) {
+    await files.rename(asidePath, file)
+    throw inUseError(file, 'another process')
   }
-  await files.remove(aside)
+  await files.remove(asidePath)
 }
 
-function inUse(file: string, who: string): DataDirError {
+function inUseError(file: string, holder: string): DataDirError {
   const dir = file.replace(/\/member\/[^/]*$/, '')
-  return new DataDirError(`data-dir "${dir}" is in use by ${who} (${file})`)
+  return new DataDirError(`data-dir "${dir}" is in use by ${holder} (${file})`)
 }
 
 /** The first of `candidates` on which somebody holds a lock as etcd does. */
-export async function lockedByEtcd(
+export async function findFileLockedByEtcd(
   candidates: readonly string[],
   files: Files,
-): Promise<HeldFile | undefined> {
-  const held = await heldFile(candidates, files)
+): Promise<LockedFile | undefined> {
+  const lockedFile = await findLockedFile(candidates, files)
   // The locks of a killed etcd are there until it has ended.
-  const isOver = held?.pid !== undefined && (await hasEnded(Number(held.pid), files))
-  return isOver ? heldFile(candidates, files) : held
+  const hasHolderExited =
+    lockedFile?.pid !== undefined && (await waitForExit(Number(lockedFile.pid), files))
+  return hasHolderExited ? findLockedFile(candidates, files) : lockedFile
 }
 
-interface HeldFile {
+interface LockedFile {
   file: string
   /** Undefined when the system does not say. */
   pid: string | undefined
 }
 
-async function heldFile(
+async function findLockedFile(
   candidates: readonly string[],
   files: Files,
-): Promise<HeldFile | undefined> {
-  const locks = parseLocks((await textOf('/proc/locks', files)) ?? '')
+): Promise<LockedFile | undefined> {
+  const locks = parseLocks((await readTrimmedFile('/proc/locks', files)) ?? '')
   if (locks.size === 0) return undefined
   for (const file of candidates) {
     const inode = (await files.stat(file))?.inode
@@ -98,13 +101,13 @@ async function heldFile(
 
 /** From lines such as `1: OFDLCK ADVISORY  WRITE -1 fe:00:1234 0 EOF`: inode to process. */
 function parseLocks(text: string): Map<bigint, string> {
-  const line = /^\d+: (?:FLOCK|OFDLCK)\s+\S+\s+WRITE\s+(-?\d+) [0-9a-f]+:[0-9a-f]+:(\d+) /
-  const found = new Map<bigint, string>()
+  const linePattern = /^\d+: (?:FLOCK|OFDLCK)\s+\S+\s+WRITE\s+(-?\d+) [0-9a-f]+:[0-9a-f]+:(\d+) /
+  const pidsByInode = new Map<bigint, string>()
   for (const lock of text.split('\n')) {
-    const [, pid, inode] = line.exec(lock) ?? []
-    if (pid !== undefined && inode !== undefined) found.set(BigInt(inode), pid)
+    const [, pid, inode] = linePattern.exec(lock) ?? []
+    if (pid !== undefined && inode !== undefined) pidsByInode.set(BigInt(inode), pid)
   }
-  return found
+  return pidsByInode
 }
 
 // A process that was killed can be seen in /proc for a while:
@@ -124,54 +127,62 @@ export interface LockOwner {
 }
 
 /** A killed process ends within this, unless its disk hangs. */
-const dyingMsMax = 10_000
-const lookAgainMs = 20
+const exitTimeoutMs = 10_000
+const pollIntervalMs = 20
 
 /** This process, as the system knows it: process number, start time and boot. */
-export async function thisProcess(files: Files): Promise<LockOwner> {
-  const own = await identityOf(process.pid, files)
-  if (own === undefined) {
-    return { identity: `${process.pid}`, isAlive: async (found) => hasPid(pidOf(found)) }
+export async function currentProcessOwner(files: Files): Promise<LockOwner> {
+  const ownIdentity = await readProcessIdentity(process.pid, files)
+  if (ownIdentity === undefined) {
+    return {
+      identity: `${process.pid}`,
+      isAlive: async (holderIdentity) => processExists(pidFromIdentity(holderIdentity)),
+    }
   }
   return {
-    identity: own,
-    async isAlive(found) {
-      const pid = pidOf(found)
-      return found === (await identityOf(pid, files)) && !(await hasEnded(pid, files))
+    identity: ownIdentity,
+    async isAlive(holderIdentity) {
+      const pid = pidFromIdentity(holderIdentity)
+      return (
+        holderIdentity === (await readProcessIdentity(pid, files)) &&
+        !(await waitForExit(pid, files))
+      )
     },
   }
 }
 
-export const pidOf = (identity: string): number => Number(identity.split(' ')[0])
+export const pidFromIdentity = (identity: string): number => Number(identity.split(' ')[0])
 
 /** Waits for a process that is dying. */
-async function hasEnded(pid: number, files: Files): Promise<boolean> {
+async function waitForExit(pid: number, files: Files): Promise<boolean> {
   const startedMs = systemClock.now()
   for (;;) {
-    const state = await stateOf(pid, files)
+    const state = await readProcessState(pid, files)
     if (state !== 'dying') return state === 'ended'
-    if (systemClock.now() - startedMs > dyingMsMax) return false
-    await new Promise<void>((resolve) => systemClock.after(lookAgainMs, resolve).hold?.())
+    if (systemClock.now() - startedMs > exitTimeoutMs) return false
+    await new Promise<void>((resolve) => systemClock.after(pollIntervalMs, resolve).hold?.())
   }
 }
 
-async function stateOf(pid: number, files: Files): Promise<'runs' | 'dying' | 'ended'> {
-  const process = `/proc/${pid}`
+async function readProcessState(pid: number, files: Files): Promise<'runs' | 'dying' | 'ended'> {
+  const procDir = `/proc/${pid}`
   // Asked first: a signal that it sees meanwhile shows in its flags.
-  const isDoomed = await isKilled(process, files)
-  const first = await statOf(process, files)
-  if (first === undefined) return 'ended'
-  const hasLeft = ({ state }: Stat) => /[ZX]/.test(state)
-  if (hasLeft(first)) {
+  const isKillPending = await hasPendingKill(procDir, files)
+  const mainThread = await readProcessStat(procDir, files)
+  if (mainThread === undefined) return 'ended'
+  const hasExited = ({ state }: ProcessStat) => /[ZX]/.test(state)
+  if (hasExited(mainThread)) {
     // The first thread of a killed process may be gone while another one is still in a write.
-    const tasks = await files.list(`${process}/task`).catch(() => [])
-    const threads = await Promise.all(tasks.map((id) => statOf(`${process}/task/${id}`, files)))
-    return threads.every((one) => one === undefined || hasLeft(one)) ? 'ended' : 'dying'
+    const tasks = await files.list(`${procDir}/task`).catch(() => [])
+    const threads = await Promise.all(
+      tasks.map((id) => readProcessStat(`${procDir}/task/${id}`, files)),
+    )
+    return threads.every((thread) => thread === undefined || hasExited(thread)) ? 'ended' : 'dying'
   }
-  return first.isExiting || isDoomed ? 'dying' : 'runs'
+  return mainThread.isExiting || isKillPending ? 'dying' : 'runs'
 }
 
-interface Stat {
+interface ProcessStat {
   /** One letter: R, S, D, Z ... */
   state: string
   /** In units of the system's, since it was started. */
@@ -182,8 +193,8 @@ interface Stat {
 /** PF_EXITING of linux/sched.h. */
 const exitingFlag = 0x4
 
-async function statOf(process: string, files: Files): Promise<Stat | undefined> {
-  const text = await textOf(`${process}/stat`, files)
+async function readProcessStat(procDir: string, files: Files): Promise<ProcessStat | undefined> {
+  const text = await readTrimmedFile(`${procDir}/stat`, files)
   if (text === undefined) return undefined
   // The name in parentheses may hold anything. Behind it: state, ..., flags (7th), ..., start time.
   const fields = text.slice(text.lastIndexOf(')') + 2).split(' ')
@@ -192,20 +203,20 @@ async function statOf(process: string, files: Files): Promise<Stat | undefined> 
 }
 
 /** Whether it has been sent a SIGKILL that it has not seen yet. */
-async function isKilled(process: string, files: Files): Promise<boolean> {
-  const status = (await textOf(`${process}/status`, files)) ?? ''
+async function hasPendingKill(procDir: string, files: Files): Promise<boolean> {
+  const status = (await readTrimmedFile(`${procDir}/status`, files)) ?? ''
   const pending = [...status.matchAll(/^(?:SigPnd|ShdPnd):\s*([0-9a-f]+)/gm)]
   return pending.some(([, mask]) => (BigInt(`0x${mask}`) & (1n << 8n)) !== 0n)
 }
 
-async function identityOf(pid: number, files: Files): Promise<string | undefined> {
-  const stat = await statOf(`/proc/${pid}`, files)
+async function readProcessIdentity(pid: number, files: Files): Promise<string | undefined> {
+  const stat = await readProcessStat(`/proc/${pid}`, files)
   if (stat === undefined) return undefined
-  const boot = await textOf('/proc/sys/kernel/random/boot_id', files)
-  return `${pid} ${stat.startTime} ${boot}`
+  const bootId = await readTrimmedFile('/proc/sys/kernel/random/boot_id', files)
+  return `${pid} ${stat.startTime} ${bootId}`
 }
 
-function hasPid(pid: number): boolean {
+function processExists(pid: number): boolean {
   try {
     process.kill(pid, 0)
     return true
@@ -215,7 +226,7 @@ function hasPid(pid: number): boolean {
 }
 
 /** Without blanks around it; undefined when there is no such file, or its process has gone. */
-export async function textOf(file: string, files: Files): Promise<string | undefined> {
+export async function readTrimmedFile(file: string, files: Files): Promise<string | undefined> {
   try {
     return (await files.readFile(file)).toString().trim()
   } catch (error) {

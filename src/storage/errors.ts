@@ -39,7 +39,7 @@ export class NoSpaceError extends Error {
 }
 
 /** What the system has against a directory: it is read-only, belongs to somebody else, is full. */
-export function unusable(action: string, dir: string, cause: unknown): DataDirError {
+export function toDataDirError(action: string, dir: string, cause: unknown): DataDirError {
   if (cause instanceof DataDirError) return cause
   const reason = cause instanceof Error ? cause.message : String(cause)
   return new DataDirError(`cannot ${action} directory "${dir}": ${reason}`, { cause })

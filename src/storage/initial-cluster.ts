@@ -7,7 +7,7 @@
 import assert from 'node:assert'
 import { createHash } from 'node:crypto'
 import { ConfChange, ConfChangeType, type Entry, EntryType } from '../protocol/etcd/gen/raft.js'
-import { MemberUrlError, memberUrl } from '../protocol/etcd/member-url.js'
+import { MemberUrlError, parseMemberUrl } from '../protocol/etcd/member-url.js'
 import { encodeMember, type MemberRecord } from './schema.js'
 
 /** Flags that contradict each other or do not say where members are; the message is etcd's. */
@@ -15,7 +15,7 @@ export class InitialClusterError extends Error {
   override readonly name = 'InitialClusterError'
 }
 
-export interface Bootstrap {
+export interface BootstrapConfig {
   /** The member that is asking. */
   name: string
   initialCluster: string
@@ -25,11 +25,11 @@ export interface Bootstrap {
 }
 
 /** The members of a new cluster, in ascending order of id. Throws InitialClusterError. */
-export function initialMembers(bootstrap: Bootstrap): MemberRecord[] {
-  const { name, initialCluster, initialClusterToken, initialAdvertisePeerUrls } = bootstrap
-  const advertised = parsePeerUrls(initialAdvertisePeerUrls.split(','))
+export function initialMembers(config: BootstrapConfig): MemberRecord[] {
+  const { name, initialCluster, initialClusterToken, initialAdvertisePeerUrls } = config
+  const advertisedUrls = parsePeerUrls(initialAdvertisePeerUrls.split(','))
   const cluster = parseInitialCluster(initialCluster)
-  checkBootstrap(name, advertised, cluster)
+  checkBootstrap(name, advertisedUrls, cluster)
   const members = [...cluster].map(([memberName, peerUrls]) => ({
     id: memberId(peerUrls, initialClusterToken),
     peerUrls,
@@ -42,25 +42,25 @@ export function initialMembers(bootstrap: Bootstrap): MemberRecord[] {
 
 /** URLs of each member, sorted. */
 export function parseInitialCluster(text: string): Map<string, string[]> {
-  const texts = new Map<string, string[]>()
+  const urlsByName = new Map<string, string[]>()
   for (const entry of text.split(',')) {
     if (entry === '') continue
-    const equals = entry.indexOf('=')
-    const name = equals < 0 ? entry : entry.slice(0, equals)
-    const url = equals < 0 ? '' : entry.slice(equals + 1)
-    texts.set(name, [...(texts.get(name) ?? []), url])
+    const equalsIndex = entry.indexOf('=')
+    const name = equalsIndex < 0 ? entry : entry.slice(0, equalsIndex)
+    const url = equalsIndex < 0 ? '' : entry.slice(equalsIndex + 1)
+    urlsByName.set(name, [...(urlsByName.get(name) ?? []), url])
   }
-  return new Map([...texts].map(([name, urls]) => [name, parsePeerUrls(urls)]))
+  return new Map([...urlsByName].map(([name, urls]) => [name, parsePeerUrls(urls)]))
 }
 
 /** Checks URLs that members may be reached at, and sorts them by their bytes. */
 export function parsePeerUrls(texts: readonly string[]): string[] {
-  return texts.map(peerUrl).sort(byBytes)
+  return texts.map(normalizePeerUrl).sort(compareBytes)
 }
 
-function peerUrl(text: string): string {
+function normalizePeerUrl(text: string): string {
   try {
-    return memberUrl(text).text
+    return parseMemberUrl(text).text
   } catch (error) {
     if (!(error instanceof MemberUrlError)) throw error
     throw new InitialClusterError(error.message, { cause: error })
@@ -69,54 +69,62 @@ function peerUrl(text: string): string {
 
 function checkBootstrap(
   name: string,
-  advertised: readonly string[],
+  advertisedUrls: readonly string[],
   cluster: ReadonlyMap<string, readonly string[]>,
 ): void {
-  const own = cluster.get(name)
-  if (own === undefined) {
-    const quoted = JSON.stringify(name)
+  const clusterUrls = cluster.get(name)
+  if (clusterUrls === undefined) {
+    const quotedName = JSON.stringify(name)
     throw new InitialClusterError(
-      `couldn't find local name ${quoted} in the initial cluster configuration`,
+      `couldn't find local name ${quotedName} in the initial cluster configuration`,
     )
   }
-  checkAdvertised(name, advertised, own)
+  checkAdvertisedUrls(name, advertisedUrls, clusterUrls)
   const urls = [...cluster.values()].flat()
   if (new Set(urls).size < urls.length) {
-    const text = clusterText([...cluster])
+    const text = formatCluster([...cluster])
     throw new InitialClusterError(`initial cluster ${text} has duplicate url`)
   }
 }
 
 /** Compares texts: unlike etcd, which also takes two names of one address for equal. */
-function checkAdvertised(name: string, advertised: readonly string[], own: readonly string[]) {
-  const onlyInCluster = own.filter((url) => !advertised.includes(url))
+function checkAdvertisedUrls(
+  name: string,
+  advertisedUrls: readonly string[],
+  clusterUrls: readonly string[],
+) {
+  const onlyInCluster = clusterUrls.filter((url) => !advertisedUrls.includes(url))
   if (onlyInCluster.length > 0) {
     const missing = onlyInCluster.map((url) => `${name}=${url}`).join(',')
     throw new InitialClusterError(
       `--initial-cluster has ${missing} but missing from ` +
-        `--initial-advertise-peer-urls=${advertised.join(',')} (${difference(advertised, own)})`,
+        `--initial-advertise-peer-urls=${advertisedUrls.join(',')} (${describeDifference(advertisedUrls, clusterUrls)})`,
     )
   }
-  const onlyAdvertised = advertised.filter((url) => !own.includes(url))
+  const onlyAdvertised = advertisedUrls.filter((url) => !clusterUrls.includes(url))
   if (onlyAdvertised.length > 0) {
     throw new InitialClusterError(
       `--initial-advertise-peer-urls has ${onlyAdvertised.join(',')} but missing from ` +
-        `--initial-cluster=${clusterText([[name, advertised]])}`,
+        `--initial-cluster=${formatCluster([[name, advertisedUrls]])}`,
     )
   }
 }
 
-function difference(advertised: readonly string[], own: readonly string[]): string {
-  if (advertised.length !== own.length) return `len(${goList(advertised)}) != len(${goList(own)})`
-  const at = advertised.findIndex((url, index) => url !== own[index])
-  return `resolved urls: ${JSON.stringify(advertised[at])} != ${JSON.stringify(own[at])}`
+function describeDifference(
+  advertisedUrls: readonly string[],
+  clusterUrls: readonly string[],
+): string {
+  if (advertisedUrls.length !== clusterUrls.length)
+    return `len(${formatGoList(advertisedUrls)}) != len(${formatGoList(clusterUrls)})`
+  const mismatchIndex = advertisedUrls.findIndex((url, index) => url !== clusterUrls[index])
+  return `resolved urls: ${JSON.stringify(advertisedUrls[mismatchIndex])} != ${JSON.stringify(clusterUrls[mismatchIndex])}`
 }
 
-function goList(texts: readonly string[]): string {
+function formatGoList(texts: readonly string[]): string {
   return `[${texts.map((text) => JSON.stringify(text)).join(' ')}]`
 }
 
-function clusterText(members: readonly (readonly [string, readonly string[]])[]): string {
+function formatCluster(members: readonly (readonly [string, readonly string[]])[]): string {
   return members
     .flatMap(([name, urls]) => urls.map((url) => `${name}=${url}`))
     .sort()
@@ -133,7 +141,7 @@ export function memberId(
   joinedSeconds?: number,
 ): bigint {
   const hash = createHash('sha1')
-  for (const url of peerUrls.toSorted(byBytes)) hash.update(url)
+  for (const url of peerUrls.toSorted(compareBytes)) hash.update(url)
   hash.update(token)
   if (joinedSeconds !== undefined) hash.update(joinedSeconds.toString())
   return hash.digest().readBigUInt64BE()
@@ -150,19 +158,20 @@ export function clusterId(memberIds: readonly bigint[]): bigint {
   return hash.digest().readBigUInt64BE()
 }
 
-const byBytes = (a: string, b: string): number => Buffer.compare(Buffer.from(a), Buffer.from(b))
+const compareBytes = (a: string, b: string): number =>
+  Buffer.compare(Buffer.from(a), Buffer.from(b))
 
 /** The log of a new cluster: an entry for each member, by ascending id, all committed. */
-export const firstEntries = (members: readonly MemberRecord[]): Entry[] =>
-  members.map((member, at) => ({
+export const bootstrapEntries = (members: readonly MemberRecord[]): Entry[] =>
+  members.map((member, index) => ({
     Type: EntryType.EntryConfChange,
     Term: 1,
-    Index: at + 1,
-    Data: Buffer.from(ConfChange.encode(addMember(0n, member)).finish()),
+    Index: index + 1,
+    Data: Buffer.from(ConfChange.encode(addMemberConfChange(0n, member)).finish()),
   }))
 
 /** The change that makes `member` part of the cluster. `requestId` 0n: nobody waits for it. */
-export function addMember(requestId: bigint, member: MemberRecord): ConfChange {
+export function addMemberConfChange(requestId: bigint, member: MemberRecord): ConfChange {
   const { isLearner, id } = member
   return {
     id: requestId,

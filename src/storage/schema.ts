@@ -7,7 +7,7 @@
 //     alarm    AlarmMember                                              nothing
 //     members  id in hexadecimal, no leading zeros                      JSON
 import assert from 'node:assert'
-import { type Json, jsonString, parseJson } from '../protocol/etcd/exact-json.js'
+import { encodeJsonString, type Json, parseJson } from '../protocol/etcd/exact-json.js'
 import { Role, User } from '../protocol/etcd/gen/auth.js'
 import { Lease } from '../protocol/etcd/gen/lease.js'
 import { AlarmMember } from '../protocol/etcd/gen/rpc.js'
@@ -42,7 +42,8 @@ const tombstoneMark = 0x74
 
 export function encodeRevision(main: number, sub: number, tombstone = false): Buffer {
   // Not assert() itself: it would have the text made for every record.
-  if (!isCount(main) || !isCount(sub)) assert.fail(`revision ${main}/${sub}`)
+  if (!isNonNegativeInteger(main) || !isNonNegativeInteger(sub))
+    assert.fail(`revision ${main}/${sub}`)
   const key = Buffer.allocUnsafe(tombstone ? tombstoneKeySize : revisionKeySize)
   key.writeUInt32BE(Math.floor(main / 2 ** 32), 0)
   key.writeUInt32BE(main >>> 0, 4)
@@ -53,7 +54,7 @@ export function encodeRevision(main: number, sub: number, tombstone = false): Bu
   return key
 }
 
-const isCount = (value: number): boolean => Number.isSafeInteger(value) && value >= 0
+const isNonNegativeInteger = (value: number): boolean => Number.isSafeInteger(value) && value >= 0
 
 /** Reads the key that stands in `bytes` from `start` to `end`. */
 export function decodeRevision(
@@ -65,8 +66,8 @@ export function decodeRevision(
   if (!tombstone && end - start !== revisionKeySize) return undefined
   if (bytes[start + 8] !== separator) return undefined
   if (tombstone && bytes[start + 17] !== tombstoneMark) return undefined
-  const main = safeUint64(bytes, start)
-  const sub = safeUint64(bytes, start + 9)
+  const main = readSafeUint64(bytes, start)
+  const sub = readSafeUint64(bytes, start + 9)
   return main === undefined || sub === undefined ? undefined : { main, sub, tombstone }
 }
 
@@ -125,11 +126,11 @@ export function encodeUint64(value: number): Buffer {
 }
 
 export function decodeUint64(value: Uint8Array): number | undefined {
-  return value.length === 8 ? safeUint64(value, 0) : undefined
+  return value.length === 8 ? readSafeUint64(value, 0) : undefined
 }
 
-export function encodeFlag(on: boolean): Buffer {
-  return Buffer.from([on ? 1 : 0])
+export function encodeFlag(isSet: boolean): Buffer {
+  return Buffer.from([isSet ? 1 : 0])
 }
 
 export function decodeFlag(value: Uint8Array): boolean | undefined {
@@ -161,7 +162,7 @@ export function encodeLease(lease: LeaseRecord): Buffer {
 }
 
 export function decodeLease(value: Buffer): LeaseRecord | undefined {
-  const record = decoded(() => Lease.decode(value))
+  const record = tryDecode(() => Lease.decode(value))
   if (record === undefined) return undefined
   const ttlSeconds = Number(record.TTL)
   const remainingTtlSeconds = Number(record.RemainingTTL)
@@ -182,7 +183,7 @@ export function alarmKey({ memberId, alarm }: AlarmRecord): Buffer {
 }
 
 export function decodeAlarm(key: Buffer): AlarmRecord | undefined {
-  const record = decoded(() => AlarmMember.decode(key))
+  const record = tryDecode(() => AlarmMember.decode(key))
   return record && { memberId: BigInt(record.memberID), alarm: record.alarm }
 }
 
@@ -191,7 +192,7 @@ export function encodeUser(user: User): Buffer {
 }
 
 export function decodeUser(value: Buffer): User | undefined {
-  return decoded(() => User.decode(value))
+  return tryDecode(() => User.decode(value))
 }
 
 export function encodeRole(role: Role): Buffer {
@@ -199,7 +200,7 @@ export function encodeRole(role: Role): Buffer {
 }
 
 export function decodeRole(value: Buffer): Role | undefined {
-  return decoded(() => Role.decode(value))
+  return tryDecode(() => Role.decode(value))
 }
 
 /** A member of the cluster, as buckets, log entries and .snap files describe it. */
@@ -213,10 +214,10 @@ export interface MemberRecord {
 }
 
 /** Value in `members_removed`; its key is that of the member. */
-export const removedMember: Buffer = Buffer.from('removed')
+export const removedMemberValue: Buffer = Buffer.from('removed')
 
 /** A member id as keys and paths spell it: lower-case hexadecimal without leading zeros. */
-export function memberHex(id: bigint): string {
+export function formatMemberHex(id: bigint): string {
   return id.toString(16)
 }
 
@@ -226,26 +227,27 @@ export function parseMemberHex(text: string): bigint | undefined {
 
 /** Persisted format: a member as JSON in Go's field order. `promote` marks a promotion. */
 export function encodeMember(member: MemberRecord, options?: { promote: boolean }): string {
-  const fields = [`"id":${member.id}`, `"peerURLs":${stringList(member.peerUrls)}`]
+  const fields = [`"id":${member.id}`, `"peerURLs":${encodeStringList(member.peerUrls)}`]
   if (member.isLearner) fields.push('"isLearner":true')
-  if (member.name !== '') fields.push(`"name":${jsonString(member.name)}`)
-  if (member.clientUrls.length > 0) fields.push(`"clientURLs":${stringList(member.clientUrls)}`)
+  if (member.name !== '') fields.push(`"name":${encodeJsonString(member.name)}`)
+  if (member.clientUrls.length > 0)
+    fields.push(`"clientURLs":${encodeStringList(member.clientUrls)}`)
   if (options?.promote) fields.push('"isPromote":true')
   return `{${fields.join(',')}}`
 }
 
 export function decodeMember(json: string): (MemberRecord & { promote: boolean }) | undefined {
-  return memberFrom(parseJson(json))
+  return memberFromJson(parseJson(json))
 }
 
 /** The member that a JSON object describes, such as one in a list. */
-export function memberFrom(
+export function memberFromJson(
   fields: Json | undefined,
 ): (MemberRecord & { promote: boolean }) | undefined {
   if (!(fields instanceof Map)) return undefined
   const id = fields.get('id')
-  const peerUrls = urls(fields.get('peerURLs'))
-  const clientUrls = urls(fields.get('clientURLs'))
+  const peerUrls = decodeUrlList(fields.get('peerURLs'))
+  const clientUrls = decodeUrlList(fields.get('clientURLs'))
   const name = fields.get('name') ?? ''
   const isLearner = fields.get('isLearner') ?? false
   const promote = fields.get('isPromote') ?? false
@@ -257,12 +259,12 @@ export function memberFrom(
   return { id, peerUrls, isLearner, name, clientUrls, promote }
 }
 
-function stringList(texts: readonly string[]): string {
-  return `[${texts.map(jsonString).join(',')}]`
+function encodeStringList(texts: readonly string[]): string {
+  return `[${texts.map(encodeJsonString).join(',')}]`
 }
 
 /** Go writes a list that was never set as null. */
-function urls(value: Json | undefined): string[] | undefined {
+function decodeUrlList(value: Json | undefined): string[] | undefined {
   if (value === undefined || value === null) return []
   if (!Array.isArray(value)) return undefined
   const texts = value.filter((url) => typeof url === 'string')
@@ -270,18 +272,23 @@ function urls(value: Json | undefined): string[] | undefined {
 }
 
 /** Eight bytes BE from `at` on, or undefined when they exceed a safe integer. */
-function safeUint64(bytes: Uint8Array, at: number): number | undefined {
-  const value = uint32(bytes, at) * 2 ** 32 + uint32(bytes, at + 4)
+function readSafeUint64(bytes: Uint8Array, offset: number): number | undefined {
+  const value = readUint32(bytes, offset) * 2 ** 32 + readUint32(bytes, offset + 4)
   return value <= Number.MAX_SAFE_INTEGER ? value : undefined
 }
 
-function uint32(bytes: Uint8Array, at: number): number {
-  const [a = 0, b = 0, c = 0, d = 0] = [bytes[at], bytes[at + 1], bytes[at + 2], bytes[at + 3]]
+function readUint32(bytes: Uint8Array, offset: number): number {
+  const [a = 0, b = 0, c = 0, d = 0] = [
+    bytes[offset],
+    bytes[offset + 1],
+    bytes[offset + 2],
+    bytes[offset + 3],
+  ]
   return a * 2 ** 24 + ((b << 16) | (c << 8) | d)
 }
 
 /** The codecs throw on malformed bytes, whatever the reason. */
-function decoded<T>(decode: () => T): T | undefined {
+function tryDecode<T>(decode: () => T): T | undefined {
   try {
     return decode()
   } catch {

@@ -19,7 +19,7 @@ import { type ConfState, Snapshot } from '../protocol/etcd/gen/raft.js'
 import { SnapFile as SnapFileMessage } from '../protocol/etcd/gen/wal.js'
 import { crc32c } from './crc32c.js'
 import { CorruptionError } from './errors.js'
-import { memberHex, parseMemberHex } from './schema.js'
+import { formatMemberHex, parseMemberHex } from './schema.js'
 import type { SnapshotPosition } from './wal/record.js'
 
 export interface SnapMember {
@@ -58,9 +58,9 @@ export function snapFileName({ term, index }: { term: number; index: number }): 
 }
 
 /** The snapshot as raft sends it: without the database that belongs to it. */
-export function raftSnapshot({ index, term, confState, tree }: SnapFile): Snapshot {
+export function toRaftSnapshot({ index, term, confState, tree }: SnapFile): Snapshot {
   const metadata = { index, term, conf_state: confState }
-  return { data: Buffer.from(treeText(tree, index)), metadata }
+  return { data: Buffer.from(encodeTree(tree, index)), metadata }
 }
 
 /** Writes the .snap file of `snap` in `dir`: beside, synced, renamed. */
@@ -69,7 +69,7 @@ export async function writeSnapFile(
   snap: SnapFile,
   options: Pick<SnapOptions, 'files'>,
 ): Promise<void> {
-  await writeRaftSnapshot(dir, raftSnapshot(snap), options)
+  await writeRaftSnapshot(dir, toRaftSnapshot(snap), options)
 }
 
 /** The same for a snapshot that a leader sent. */
@@ -79,16 +79,16 @@ export async function writeRaftSnapshot(
   { files }: Pick<SnapOptions, 'files'>,
 ): Promise<void> {
   const name = snapFileName(snapshot.metadata ?? { term: 0, index: 0 })
-  const unfinished = `${dir}/tmp-${name}`
-  await files.remove(unfinished)
-  const handle = await files.open(unfinished, 'create')
+  const tempFile = `${dir}/tmp-${name}`
+  await files.remove(tempFile)
+  const handle = await files.open(tempFile, 'create')
   try {
     await handle.write([encodeSnapshot(snapshot)], 0)
     await handle.sync()
   } finally {
     await handle.close()
   }
-  await files.rename(unfinished, `${dir}/${name}`)
+  await files.rename(tempFile, `${dir}/${name}`)
   await files.syncDir(dir)
 }
 
@@ -97,13 +97,13 @@ export async function writeRaftSnapshot(
  * 3.8 on etcd writes no such file, and the record has to do. It names the members by their ids, and
  * nobody who was removed, which only would matter if an id came back.
  */
-export async function newestSnapshot(
+export async function findNewestSnapshot(
   dir: string,
   records: readonly SnapshotPosition[],
   options: SnapOptions,
 ): Promise<SnapFile | undefined> {
   const isListed = ({ index, term }: SnapshotPosition) =>
-    records.some((each) => each.index === index && each.term === term)
+    records.some((record) => record.index === index && record.term === term)
   const snap = await readNewestSnapFile(dir, isListed, options)
   const { index = 0, term = 0, confState } = records.at(-1) ?? {}
   if (confState === undefined || index <= (snap?.index ?? 0)) return snap
@@ -116,14 +116,14 @@ export async function newestSnapshot(
  */
 export async function readNewestSnapFile(
   dir: string,
-  usable: (position: { index: number; term: number }) => boolean,
+  isUsable: (position: { index: number; term: number }) => boolean,
   { files, log }: SnapOptions,
 ): Promise<SnapFile | undefined> {
-  for (const name of (await snapFileNames(dir, files)).reverse()) {
+  for (const name of (await listSnapFiles(dir, files)).reverse()) {
     const file = `${dir}/${name}`
     try {
       const snap = decodeSnapFile(file, await files.readFile(file))
-      if (usable({ index: snap.index, term: snap.term })) return snap
+      if (isUsable({ index: snap.index, term: snap.term })) return snap
     } catch (error) {
       if (!(error instanceof CorruptionError)) throw error
       log.warn('renaming a damaged snapshot file', { path: file, error: error.message })
@@ -136,11 +136,13 @@ export async function readNewestSnapFile(
 
 /** Deletes all but the newest .snap files, and databases from a leader that they overtook. */
 export async function purgeSnapFiles(dir: string, { files, log }: SnapOptions): Promise<void> {
-  const names = await snapFileNames(dir, files)
-  const newest = names.at(-1)?.slice(17, 33) ?? ''
-  const received = (await files.list(dir)).filter((name) => /^[0-9a-f]{16}\.snap\.db$/.test(name))
-  const overtaken = received.filter((name) => name.slice(0, 16) < newest)
-  for (const name of [...names.slice(0, -snapFilesKept), ...overtaken]) {
+  const names = await listSnapFiles(dir, files)
+  const newestIndexHex = names.at(-1)?.slice(17, 33) ?? ''
+  const receivedDatabases = (await files.list(dir)).filter((name) =>
+    /^[0-9a-f]{16}\.snap\.db$/.test(name),
+  )
+  const obsoleteDatabases = receivedDatabases.filter((name) => name.slice(0, 16) < newestIndexHex)
+  for (const name of [...names.slice(0, -snapFilesKept), ...obsoleteDatabases]) {
     await files.remove(`${dir}/${name}`)
     log.info('purged', { path: `${dir}/${name}` })
   }
@@ -148,13 +150,13 @@ export async function purgeSnapFiles(dir: string, { files, log }: SnapOptions): 
 }
 
 /** Oldest first: their names have one length, so byte order is the order of term and index. */
-async function snapFileNames(dir: string, files: Files): Promise<string[]> {
+async function listSnapFiles(dir: string, files: Files): Promise<string[]> {
   const names = await files.list(dir)
   return names.filter((name) => /^[0-9a-f]{16}-[0-9a-f]{16}\.snap$/.test(name))
 }
 
 export function encodeSnapFile(snap: SnapFile): Buffer {
-  return encodeSnapshot(raftSnapshot(snap))
+  return encodeSnapshot(toRaftSnapshot(snap))
 }
 
 function encodeSnapshot(snapshot: Snapshot): Buffer {
@@ -166,19 +168,20 @@ function encodeSnapshot(snapshot: Snapshot): Buffer {
 
 /** Throws CorruptionError unless all of it checks. `file` is for the message. */
 export function decodeSnapFile(file: string, content: Buffer): SnapFile {
-  const corrupt = (expected: string, found: string, cause?: unknown) =>
+  const corruptionError = (expected: string, found: string, cause?: unknown) =>
     new CorruptionError('snapshot file', { file, offset: 0, expected, found }, cause)
-  const { crc, data } = decoded(() => SnapFileMessage.decode(content), corrupt)
+  const { crc, data } = decodeOrThrow(() => SnapFileMessage.decode(content), corruptionError)
   if (crc === 0 || data === undefined || data.length === 0) {
-    throw corrupt('a checksum and data', 'an empty file')
+    throw corruptionError('a checksum and data', 'an empty file')
   }
-  const actual = crc32c(data)
-  if (crc !== actual) throw corrupt(actual.toString(16), `checksum ${crc.toString(16)}`)
-  return decoded(() => snapOf(Snapshot.decode(data)), corrupt)
+  const actualCrc = crc32c(data)
+  if (crc !== actualCrc)
+    throw corruptionError(actualCrc.toString(16), `checksum ${crc.toString(16)}`)
+  return decodeOrThrow(() => fromRaftSnapshot(Snapshot.decode(data)), corruptionError)
 }
 
 /** What a snapshot of raft says of the cluster. @throws Error when it is none of etcd's */
-export function snapOf({ data: text, metadata }: Snapshot): SnapFile {
+export function fromRaftSnapshot({ data: text, metadata }: Snapshot): SnapFile {
   const confState = metadata?.conf_state
   if (metadata === undefined || confState === undefined) {
     throw new Error('no index, term and configuration')
@@ -187,30 +190,34 @@ export function snapOf({ data: text, metadata }: Snapshot): SnapFile {
   return { index: metadata.index, term: metadata.term, confState, tree }
 }
 
-function decoded<T>(
+function decodeOrThrow<T>(
   decode: () => T,
-  corrupt: (expected: string, found: string, cause: unknown) => Error,
+  corruptionError: (expected: string, found: string, cause: unknown) => Error,
 ): T {
   try {
     return decode()
   } catch (cause) {
     const reason = cause instanceof Error ? cause.message : String(cause)
-    throw corrupt('a snapshot', reason, cause)
+    throw corruptionError('a snapshot', reason, cause)
   }
 }
 
 /** Only what etcd reads back; a list of events that does not fit its capacity would crash it. */
-function treeText({ members, removed, version }: SnapTree, index: number): string {
-  const memberNodes = members.map((member): Child => [memberHex(member.id), memberNode(member)])
-  const children: Child[] = [['members', (at) => dirNode(at, memberNodes)]]
+function encodeTree({ members, removed, version }: SnapTree, index: number): string {
+  const memberNodes = members.map(
+    (member): NamedNode => [formatMemberHex(member.id), memberNode(member)],
+  )
+  const children: NamedNode[] = [['members', (nodePath) => dirNode(nodePath, memberNodes)]]
   if (removed.length > 0) {
-    const nodes = removed.map((id): Child => [memberHex(id), (at) => fileNode(at, '')])
-    children.push(['removed_members', (at) => dirNode(at, nodes)])
+    const nodes = removed.map(
+      (id): NamedNode => [formatMemberHex(id), (nodePath) => fileNode(nodePath, '')],
+    )
+    children.push(['removed_members', (nodePath) => dirNode(nodePath, nodes)])
   }
-  if (version !== undefined) children.push(['version', (at) => fileNode(at, version)])
+  if (version !== undefined) children.push(['version', (nodePath) => fileNode(nodePath, version)])
   const root = dirNode('/', [
-    ['0', (at) => dirNode(at, children)],
-    ['1', (at) => dirNode(at, [])],
+    ['0', (nodePath) => dirNode(nodePath, children)],
+    ['1', (nodePath) => dirNode(nodePath, [])],
   ])
   return `{"Root":${root},"CurrentIndex":${index},"CurrentVersion":2}`
 }
@@ -227,45 +234,45 @@ interface StoredMemberAttributes {
   clientURLs: readonly string[] | undefined
 }
 
-function memberNode({ peerUrls, isLearner, attributes }: SnapMember): Node {
+function memberNode({ peerUrls, isLearner, attributes }: SnapMember): NodeEncoder {
   const stored: StoredRaftAttributes = { peerURLs: peerUrls, isLearner: isLearner || undefined }
   const raft = JSON.stringify(stored)
-  const children: Child[] = [['raftAttributes', (at) => fileNode(at, raft)]]
+  const children: NamedNode[] = [['raftAttributes', (nodePath) => fileNode(nodePath, raft)]]
   if (attributes !== undefined) {
     const { name, clientUrls } = attributes
     const value = JSON.stringify({
       name: name === '' ? undefined : name,
       clientURLs: clientUrls.length === 0 ? undefined : clientUrls,
     } satisfies StoredMemberAttributes)
-    children.push(['attributes', (at) => fileNode(at, value)])
+    children.push(['attributes', (nodePath) => fileNode(nodePath, value)])
   }
-  return (at) => dirNode(at, children)
+  return (nodePath) => dirNode(nodePath, children)
 }
 
 /** The JSON of a node that stands at a path. */
-type Node = (path: string) => string
-type Child = readonly [name: string, node: Node]
+type NodeEncoder = (path: string) => string
+type NamedNode = readonly [name: string, node: NodeEncoder]
 
-function dirNode(path: string, children: readonly Child[]): string {
-  const below = path === '/' ? '' : path
+function dirNode(path: string, children: readonly NamedNode[]): string {
+  const parentPath = path === '/' ? '' : path
   const texts = children.map(
-    ([name, node]) => `${JSON.stringify(name)}:${node(`${below}/${name}`)}`,
+    ([name, node]) => `${JSON.stringify(name)}:${node(`${parentPath}/${name}`)}`,
   )
-  return nodeText(path, '', `{${texts.join(',')}}`)
+  return encodeNode(path, '', `{${texts.join(',')}}`)
 }
 
-const fileNode = (path: string, value: string): string => nodeText(path, value, 'null')
+const fileNode = (path: string, value: string): string => encodeNode(path, value, 'null')
 
-const nodeText = (path: string, value: string, children: string): string =>
+const encodeNode = (path: string, value: string, children: string): string =>
   `{"Path":${JSON.stringify(path)},"CreatedIndex":0,"ModifiedIndex":0,` +
   `"ExpireTime":"0001-01-01T00:00:00Z","Value":${JSON.stringify(value)},"Children":${children}}`
 
 function parseTree(text: Buffer): SnapTree {
   if (text.length === 0) return { members: [], removed: [] }
-  const cluster = childOf(field(JSON.parse(text.toString()), 'Root'), '0')
+  const cluster = childOf(getField(JSON.parse(text.toString()), 'Root'), '0')
   const version = childOf(cluster, 'version')
   return {
-    members: childrenOf(childOf(cluster, 'members')).map(parseMember).sort(byId),
+    members: childrenOf(childOf(cluster, 'members')).map(parseMember).sort(compareById),
     removed: childrenOf(childOf(cluster, 'removed_members'))
       .map(([name]) => parseId(name))
       .sort((a, b) => (a < b ? -1 : 1)),
@@ -273,46 +280,46 @@ function parseTree(text: Buffer): SnapTree {
   }
 }
 
-const byId = (a: SnapMember, b: SnapMember): number => (a.id < b.id ? -1 : 1)
+const compareById = (a: SnapMember, b: SnapMember): number => (a.id < b.id ? -1 : 1)
 
 function parseMember([name, node]: [name: string, node: unknown]): SnapMember {
   const raft = childOf(node, 'raftAttributes')
-  const published = childOf(node, 'attributes')
+  const attributesNode = childOf(node, 'attributes')
   const raftValue: unknown = raft === undefined ? {} : JSON.parse(nodeValue(raft))
   const member = {
     id: parseId(name),
-    peerUrls: textsOf(field(raftValue, 'peerURLs')),
-    isLearner: field(raftValue, 'isLearner') === true,
+    peerUrls: toStringList(getField(raftValue, 'peerURLs')),
+    isLearner: getField(raftValue, 'isLearner') === true,
   }
-  if (published === undefined) return member
-  const value: unknown = JSON.parse(nodeValue(published))
-  const given = field(value, 'name')
+  if (attributesNode === undefined) return member
+  const value: unknown = JSON.parse(nodeValue(attributesNode))
+  const rawName = getField(value, 'name')
   const attributes = {
-    name: typeof given === 'string' ? given : '',
-    clientUrls: textsOf(field(value, 'clientURLs')),
+    name: typeof rawName === 'string' ? rawName : '',
+    clientUrls: toStringList(getField(value, 'clientURLs')),
   }
   return { ...member, attributes }
 }
 
-function field(value: unknown, name: string): unknown {
+function getField(value: unknown, name: string): unknown {
   if (typeof value !== 'object' || value === null) return undefined
   return Object.getOwnPropertyDescriptor(value, name)?.value
 }
 
 function childrenOf(node: unknown): [name: string, node: unknown][] {
-  const children = field(node, 'Children')
+  const children = getField(node, 'Children')
   return typeof children === 'object' && children !== null ? Object.entries(children) : []
 }
 
-const childOf = (node: unknown, name: string): unknown => field(field(node, 'Children'), name)
+const childOf = (node: unknown, name: string): unknown => getField(getField(node, 'Children'), name)
 
 function nodeValue(node: unknown): string {
-  const value = field(node, 'Value')
+  const value = getField(node, 'Value')
   if (typeof value !== 'string') throw new Error('a node without a value')
   return value
 }
 
-const textsOf = (value: unknown): string[] =>
+const toStringList = (value: unknown): string[] =>
   Array.isArray(value) ? value.filter((text) => typeof text === 'string') : []
 
 function parseId(name: string): bigint {

@@ -20,29 +20,35 @@ export function parseVersion(text: string): Version | undefined {
 }
 
 /** The newest whose storage this build knows. */
-export const knownStorage: Version = parseVersion(clusterVersion) ?? { major: 3, minor: 0 }
+export const supportedStorageVersion: Version = parseVersion(clusterVersion) ?? {
+  major: 3,
+  minor: 0,
+}
 
 /** Undefined: it notes none, as up to 3.5. */
-export async function storageVersion(database: Database): Promise<Version | undefined> {
+export async function readStorageVersion(database: Database): Promise<Version | undefined> {
   const text = await database.get('meta', metaKey.storageVersion)
   return text === undefined ? undefined : parseVersion(text.toString())
 }
 
 /** Why this build does not know storage of the version, in etcd's words; undefined: it does. */
-export function storageProblem({ major, minor }: Version): string | undefined {
-  if (major !== knownStorage.major) return 'changing major storage version is not supported'
-  return minor <= knownStorage.minor ? undefined : `version "${major}.${minor}.0" is not supported`
+export function unsupportedStorageReason({ major, minor }: Version): string | undefined {
+  if (major !== supportedStorageVersion.major)
+    return 'changing major storage version is not supported'
+  return minor <= supportedStorageVersion.minor
+    ? undefined
+    : `version "${major}.${minor}.0" is not supported`
 }
 
 /** @throws DataDirError for the database of a newer etcd */
-export async function checkStorage(file: string, files: Files): Promise<void> {
+export async function checkStorageVersion(file: string, files: Files): Promise<void> {
   await using database = await openDatabase(file, { files })
-  const version = await storageVersion(database)
-  const problem = version && storageProblem(version)
-  if (!version || problem === undefined) return
+  const version = await readStorageVersion(database)
+  const reason = version && unsupportedStorageReason(version)
+  if (!version || reason === undefined) return
   const { major, minor } = version
   throw new DataDirError(
-    `${file} was written by a newer etcd: ${problem}; ` +
+    `${file} was written by a newer etcd: ${reason}; ` +
       `start etcd ${major}.${minor} on it, or downgrade the cluster there first`,
   )
 }

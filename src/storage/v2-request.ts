@@ -13,13 +13,13 @@ const methodTag = 0x12
 /** The v2 request that an entry holds, or undefined for one of the v3 API. */
 export function decodeV2Request(data: Buffer): Request | undefined {
   if (data[0] !== idTag) return undefined
-  let at = 1
-  while ((data[at] ?? 0) >= 0x80) at++
-  return data[at + 1] === methodTag ? Request.decode(data) : undefined
+  let offset = 1
+  while ((data[offset] ?? 0) >= 0x80) offset++
+  return data[offset + 1] === methodTag ? Request.decode(data) : undefined
 }
 
 /** Where the v2 store keeps the version of the cluster. */
-export const versionPath = '/0/version'
+export const clusterVersionPath = '/0/version'
 
 /** etcd writes all fields, but reads absent ones as empty. */
 export function encodeV2Request(id: bigint, path: string, value: string): Buffer {

@@ -3,12 +3,12 @@
 import { Writable } from 'node:stream'
 import { describe, expect, test } from 'vitest'
 import { table } from '../../src/cli/commands/table.js'
-import { argument } from '../../src/cli/framework/context.js'
-import { groups } from '../../src/cli/framework/find.js'
+import { bytesToArg } from '../../src/cli/framework/command.js'
+import { helpSections } from '../../src/cli/framework/resolve-command.js'
 import { ConnectionError, ContextError } from '../../src/connection/errors.js'
 import { PutResponse, RangeResponse, WatchResponse } from '../../src/protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../src/protocol/etcd/rpc-errors.js'
-import { dialError } from '../../src/protocol/grpc/client/dial-error.js'
+import { toDialError } from '../../src/protocol/grpc/client/dial-error.js'
 import { failing, lastLine, run } from './framework/run.js'
 
 const emptyRange = {
@@ -152,7 +152,7 @@ describe('help', () => {
     const text = `${(await run(['help'])).stdout}`
     const titles = text.split('\n').filter((line) => / commands$/.test(line))
     const known = table.map(({ group }) => group)
-    expect(titles).toEqual(groups.filter((group) => known.includes(group)))
+    expect(titles).toEqual(helpSections.filter((group) => known.includes(group)))
     const kv = /Key-value commands\n((?: .*\n)*)/.exec(text)?.[1]?.match(/^ {2}\S+/gm)
     const named = table.filter(({ group }) => group === 'Key-value commands')
     expect(kv).toEqual(named.map(({ name }) => `  ${name}`).sort())
@@ -225,7 +225,7 @@ describe('exit codes', () => {
   })
 
   test('a time limit that is over says why above the error', async () => {
-    const cause = dialError(
+    const cause = toDialError(
       { host: '127.0.0.1', port: 1 },
       Object.assign(new Error('no'), { code: 'ECONNREFUSED' }),
       false,
@@ -339,7 +339,7 @@ describe('output', () => {
   test('bytes that are no text come out as they went in', async () => {
     const got = await run(['frob\udcff'])
     expect(got.stderr).toContain('unknown command')
-    const words = ['move-leader', argument(Buffer.of(0x7a, 0xff))]
+    const words = ['move-leader', bytesToArg(Buffer.of(0x7a, 0xff))]
     const shown = await run(words, { program: 'etcdctl' })
     expect(shown.stderr).toBe('Error: strconv.ParseUint: parsing "z\\xff": invalid syntax\n')
   })

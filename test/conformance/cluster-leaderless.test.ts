@@ -1,7 +1,7 @@
 // What a client does while a cluster has no leader, on members of the bundled server and of a real
 // etcd: leases, locks and writes wait for one, and a time limit has one text.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { newMutex } from '../../src/connection/concurrency/lease-queue.js'
+import { createMutex } from '../../src/connection/concurrency/lease-queue.js'
 import { openSession } from '../../src/connection/concurrency/session.js'
 import type { Connection } from '../../src/connection/connect.js'
 import { lastLine, run } from '../cli/framework/run.js'
@@ -36,7 +36,7 @@ function holdsOn(program: Program): void {
   test('leases, locks and writes wait for a leader, and time that is over has one text', async () => {
     await using connection = await connected(member.endpoint)
     const [holder, next] = [await openSession(connection, 600), await openSession(connection, 600)]
-    const [held, wanted] = [holder, next].map((session) => newMutex(connection, session, key))
+    const [held, wanted] = [holder, next].map((session) => createMutex(connection, session, key))
     await held?.lock(never)
     const lockedNext = wanted?.lock(never)
     const { ID } = await connection.lease.leaseGrant({ TTL: '600' })

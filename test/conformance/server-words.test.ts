@@ -133,7 +133,8 @@ test('a configuration file that is not there is named', async () => {
   const { code, stderr } = await runTsctl(['server', '--config-file=/no/etcd.yml'])
   expect(code).toBe(1)
   expect(JSON.parse(stderr)).toMatchObject({
-    ...{ level: 'fatal', msg: 'failed to verify flags' },
+    level: 'fatal',
+    msg: 'failed to verify flags',
     error: 'open /no/etcd.yml: no such file or directory',
   })
 })

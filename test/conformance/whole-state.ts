@@ -96,7 +96,11 @@ export async function wholeState(of: Connection, depth: Depth = {}) {
     hashes[at] = (await of.maintenance.hashKV({ revision: String(at) })).hash
   }
   return {
-    ...{ revision, count, compactRevision: Number(compact_revision), pairs, hashes },
+    revision,
+    count,
+    compactRevision: Number(compact_revision),
+    pairs,
+    hashes,
     leases: await leasesOf(of),
     members: await membersOf(of),
     ...(await usersOf(of)),

@@ -14,7 +14,7 @@ import {
   RangeResponse,
 } from '../../src/protocol/etcd/gen/rpc.js'
 import { MemberUrlError } from '../../src/protocol/etcd/member-url.js'
-import { clientError } from '../../src/sdk/client/errors.js'
+import { toClientError } from '../../src/sdk/client/errors.js'
 import { newManualClock } from '../support/manual-clock.js'
 import { connected, defaults, failure, onManualClock, untilUnreachable } from './connecting.js'
 import { inTurn, startFakeServer, status } from './fake-server.js'
@@ -474,8 +474,8 @@ test('TLS to a server without TLS is a deadline, with the reason as its cause', 
   expect(error.message).toBe('context deadline exceeded')
   expect(server.calls).toHaveLength(0)
   // What a program is told.
-  const asked = { what: 'get "k"', endpoints: [server.endpoint], timeoutMs: 5_000 }
-  expect(clientError(error, asked)).toMatchObject({
+  const asked = { label: 'get "k"', endpoints: [server.endpoint], timeoutMs: 5_000 }
+  expect(toClientError(error, asked)).toMatchObject({
     message: expect.stringMatching(/^get "k": no answer from .* within 5 s: .*does it use TLS\?/),
   })
 })

@@ -1,9 +1,9 @@
 // connecting.ts: connections for tests, with the defaults of the flags but for the time that a busy
 // machine may take to log in.
 import {
+  type ConnectDeps,
   type Connection,
   type ConnectOptions,
-  type ConnectParts,
   connect,
 } from '../../src/connection/connect.js'
 import { systemClock } from '../../src/platform/clock.js'
@@ -25,7 +25,7 @@ export type Disposable<T> = T & AsyncDisposable
 export async function connected(
   endpoints: string | readonly string[],
   options: Partial<ConnectOptions> = {},
-  parts: Partial<ConnectParts> = {},
+  parts: Partial<ConnectDeps> = {},
 ): Promise<Disposable<Connection>> {
   const connection = await connect(
     { ...defaults, endpoints: typeof endpoints === 'string' ? [endpoints] : endpoints, ...options },

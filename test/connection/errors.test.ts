@@ -1,6 +1,6 @@
 // What a failed call is called.
 import { expect, test } from 'vitest'
-import { callError, isTokenRefused } from '../../src/connection/errors.js'
+import { convertCallError, isTokenRejected } from '../../src/connection/errors.js'
 import { EtcdError } from '../../src/protocol/etcd/rpc-errors.js'
 import { RpcError, Status } from '../../src/protocol/grpc/status.js'
 
@@ -9,7 +9,7 @@ const idle = { aborted: false, lastConnectError: undefined }
 
 test('a text that etcd names is its error, whatever code it came with', () => {
   const sent = new RpcError(Status.unknown, 'etcdserver: permission denied')
-  const error = callError(sent, idle)
+  const error = convertCallError(sent, idle)
   expect(error).toBeInstanceOf(EtcdError)
   expect(error).toMatchObject({ message: 'etcdserver: permission denied', cause: sent })
 })
@@ -20,13 +20,13 @@ test.each([
   'something else',
 ])('%s stays in the long form', (details) => {
   const sent = new RpcError(Status.unavailable, details)
-  expect(callError(sent, idle)).toBe(sent)
+  expect(convertCallError(sent, idle)).toBe(sent)
   expect(sent.message).toBe(`rpc error: code = Unavailable desc = ${details}`)
 })
 
 test('our own deadline has the words of Go, and the reason with them', () => {
   const sent = new RpcError(Status.deadlineExceeded, 'over')
-  const error = callError(sent, { ...idle, lastConnectError: unreachable })
+  const error = convertCallError(sent, { ...idle, lastConnectError: unreachable })
   expect(error).toMatchObject({ message: 'context deadline exceeded', cause: unreachable })
 })
 
@@ -34,19 +34,19 @@ test.each([Status.deadlineExceeded, Status.unknown])(
   "a server's deadline has the same words, with code %i, too",
   (code) => {
     const sent = new RpcError(code, 'context deadline exceeded')
-    const error = callError(sent, idle)
+    const error = convertCallError(sent, idle)
     expect(error).toMatchObject({ code: 'deadlineExceeded', message: sent.details, cause: sent })
   },
 )
 
 test('an aborted call is called cancelled', () => {
-  const error = callError(new RpcError(Status.canceled, 'x'), { ...idle, aborted: true })
+  const error = convertCallError(new RpcError(Status.canceled, 'x'), { ...idle, aborted: true })
   expect(error).toMatchObject({ message: 'context canceled', code: 'canceled' })
 })
 
 test('an error of our own passes as it is', () => {
   const error = new TypeError('a mistake')
-  expect(callError(error, idle)).toBe(error)
+  expect(convertCallError(error, idle)).toBe(error)
 })
 
 test.each([
@@ -57,5 +57,5 @@ test.each([
   ['etcdserver: permission denied', false],
   ['anything', false],
 ])('%s: a new token may help: %j', (details, expected) => {
-  expect(isTokenRefused(new RpcError(Status.unknown, details))).toBe(expected)
+  expect(isTokenRejected(new RpcError(Status.unknown, details))).toBe(expected)
 })

@@ -3,7 +3,7 @@ import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
-import { overlap } from '../../src/connection/guard.js'
+import { rangesOverlap } from '../../src/connection/guard.js'
 import { prefixRange } from '../../src/connection/key-range.js'
 import { type Run, run } from '../cli/framework/run.js'
 import { type Embedded, startEmbedded } from '../support/embedded.js'
@@ -203,11 +203,11 @@ describe('protected keys', () => {
 test('ranges that have a key in common overlap', () => {
   const one = (key: string) => ({ key: Buffer.from(key), range_end: Buffer.alloc(0) })
   const below = (prefix: string) => prefixRange(Buffer.from(prefix))
-  expect(overlap(one('a'), one('a'))).toBe(true)
-  expect(overlap(one('a'), one('b'))).toBe(false)
-  expect(overlap(one('a/'), below('a/'))).toBe(true)
-  expect(overlap(one('a'), below('a/'))).toBe(false)
-  expect(overlap(below('a'), below('a/b'))).toBe(true)
-  expect(overlap(below('a/'), below('a0'))).toBe(false)
-  expect(overlap(below(''), one('z'))).toBe(true)
+  expect(rangesOverlap(one('a'), one('a'))).toBe(true)
+  expect(rangesOverlap(one('a'), one('b'))).toBe(false)
+  expect(rangesOverlap(one('a/'), below('a/'))).toBe(true)
+  expect(rangesOverlap(one('a'), below('a/'))).toBe(false)
+  expect(rangesOverlap(below('a'), below('a/b'))).toBe(true)
+  expect(rangesOverlap(below('a/'), below('a0'))).toBe(false)
+  expect(rangesOverlap(below(''), one('z'))).toBe(true)
 })

@@ -100,7 +100,7 @@ test('the bundled server tells a long history, too', async () => {
  * that is behind has its turn in it, and which comes first is left to chance.
  */
 function roundsOfOldEtcd(batches: readonly (readonly number[])[], clock = systemClock): Calls {
-  const answers = new MessageQueue({ pause() {}, resume() {}, leave() {} })
+  const answers = new MessageQueue({ pause() {}, resume() {}, onReturn() {} })
   const answer = (message: DeepPartial<WatchResponse>): void => {
     const whole = WatchResponse.fromPartial({ header: { revision: '9000' }, ...message })
     answers.push(Buffer.from(WatchResponse.encode(whole).finish()))
@@ -132,7 +132,7 @@ function roundsOfOldEtcd(batches: readonly (readonly number[])[], clock = system
     signal: () => new AbortController().signal,
     stream: () => stream as ClientStream,
     unary: async () => version,
-    named: (error) => error,
+    convertError: (error) => error,
   }
   return calls as Calls
 }
@@ -150,7 +150,7 @@ test('events are awaited that come behind those of a watch that is asked for the
 
 /** An etcd 3.4 as a user of some keys sees it. The event at 50 comes with the third refusal. */
 function refusingEtcd({ hasEvent }: { hasEvent: boolean }): Calls {
-  const answers = new MessageQueue({ pause() {}, resume() {}, leave() {} })
+  const answers = new MessageQueue({ pause() {}, resume() {}, onReturn() {} })
   const answer = (message: DeepPartial<WatchResponse>): void =>
     answers.push(Buffer.from(WatchResponse.encode(WatchResponse.fromPartial(message)).finish()))
   let refusals = -1
@@ -182,7 +182,7 @@ test('an event at the last revision tells that user the end', async () => {
 })
 
 test('a server that is slow is asked for nothing else where the last event is known', async () => {
-  const answers = new MessageQueue({ pause() {}, resume() {}, leave() {} })
+  const answers = new MessageQueue({ pause() {}, resume() {}, onReturn() {} })
   const answer = (message: DeepPartial<WatchResponse>): void =>
     answers.push(Buffer.from(WatchResponse.encode(WatchResponse.fromPartial(message)).finish()))
   let requestCount = 0

@@ -20,7 +20,7 @@ test('large values behind many small ones do not make a page too large', async (
   for (const at of puts.slice(0, 32))
     await connection.kv.put({ key: Buffer.from(`b/${at}`), value })
   const all = { key: openEnd, range_end: openEnd }
-  const options = { keysOnly: false, keysMax: 100, clock, call: {} }
+  const options = { keysOnly: false, maxKeys: 100, clock, call: {} }
   const counts: number[] = []
   let sizeMax = 0
   for await (const { count, message } of rangePages(connection, all, options)) {

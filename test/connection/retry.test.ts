@@ -1,6 +1,6 @@
 // Which failed calls are sent again, how often, and after how long.
 import { expect, test } from 'vitest'
-import { jittered, pause, withRetry } from '../../src/connection/retry.js'
+import { pause, withJitter, withRetry } from '../../src/connection/retry.js'
 import type { Random } from '../../src/platform/random.js'
 import { RpcError, Status } from '../../src/protocol/grpc/status.js'
 import { newManualClock } from '../support/manual-clock.js'
@@ -52,9 +52,10 @@ async function run({ errors, endpointCount = 1, isRepeatable = true, repair }: S
       switches++
     },
   }
-  const result = await withRetry(call, parts, { isRepeatable, ...(repair && { repair }) }).catch(
-    (error: unknown) => error,
-  )
+  const result = await withRetry(call, parts, {
+    isRepeatable,
+    ...(repair && { recover: repair }),
+  }).catch((error: unknown) => error)
   return { result, attempts, waits, switches }
 }
 
@@ -129,8 +130,8 @@ test('a repaired call is sent again, even a write', async () => {
 })
 
 test('the pause is a tenth shorter or longer at most', () => {
-  expect(jittered(25, { ...middle, below: () => 0 })).toBeCloseTo(22.5)
-  expect(jittered(25, { ...middle, below: (limit) => limit - 1 })).toBeCloseTo(27.5)
+  expect(withJitter(25, { ...middle, below: () => 0 })).toBeCloseTo(22.5)
+  expect(withJitter(25, { ...middle, below: (limit) => limit - 1 })).toBeCloseTo(27.5)
 })
 
 test('a pause ends with the deadline, or with an abort as an error', async () => {

@@ -5,7 +5,7 @@ import { mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { channelOf } from '../../src/connection/channel.js'
+import { createChannel } from '../../src/connection/channel.js'
 import type { TlsSettings } from '../../src/connection/connect.js'
 import { readTls } from '../../src/connection/tls.js'
 import { systemClock } from '../../src/platform/clock.js'
@@ -48,7 +48,7 @@ test('a certificate file can be a pipe', async () => {
   const pipe = inDir('pipe')
   execFileSync('mkfifo', [pipe])
   const endpoints = [`https://127.0.0.1:${await rawServer(() => {})}`]
-  const opening = channelOf(
+  const opening = createChannel(
     { ...defaults, endpoints, tls: { ...none, cacert: pipe } },
     { clock: systemClock, random: systemRandom },
   )

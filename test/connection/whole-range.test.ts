@@ -3,7 +3,7 @@
 import { expect, test } from 'vitest'
 import { ContextError } from '../../src/connection/errors.js'
 import { openEnd } from '../../src/connection/key-range.js'
-import { wholeRange } from '../../src/connection/whole-range.js'
+import { readWholeRange } from '../../src/connection/whole-range.js'
 import { systemClock as clock } from '../../src/platform/clock.js'
 import {
   type DeepPartial,
@@ -48,9 +48,9 @@ function server(streams: readonly { pieces: number; failure: Error }[]) {
 }
 
 async function read(connection: ReturnType<typeof server>): Promise<string[]> {
-  const options = { keysOnly: true, keysMax: 5, clock, call: {} }
+  const options = { keysOnly: true, maxKeys: 5, clock, call: {} }
   const found: string[] = []
-  for await (const { message } of wholeRange(connection, everything, options)) {
+  for await (const { message } of readWholeRange(connection, everything, options)) {
     found.push(...RangeResponse.decode(message).kvs.map(({ key }) => String(key)))
   }
   return found

@@ -2,11 +2,11 @@
 // says about them, and what their examples print.
 import { Command, type Option } from 'commander'
 import { table } from '../../src/cli/commands/table.js'
-import type { Defined } from '../../src/cli/framework/context.js'
-import { type Entry, groups } from '../../src/cli/framework/find.js'
-import { globalFlags, variableOf } from '../../src/cli/framework/global-flags.js'
-import type { Page } from '../../src/cli/framework/manual/page.js'
+import type { CommandNode } from '../../src/cli/framework/command.js'
+import { envVariableName, globalFlags } from '../../src/cli/framework/global-flags.js'
+import type { ManualPage } from '../../src/cli/framework/manual/page.js'
 import { pages } from '../../src/cli/framework/manual/pages.js'
+import { type CommandEntry, helpSections } from '../../src/cli/framework/resolve-command.js'
 import { masked, transcripts } from './transcript.js'
 
 const start = `# Commands
@@ -24,7 +24,7 @@ they name.
  */
 export async function commandsPage(known: string, only?: readonly string[]): Promise<string> {
   const sections: string[] = [start, contents(), globals()]
-  for (const group of groups) {
+  for (const group of helpSections) {
     const entries = table.filter((entry) => entry.group === group)
     if (entries.length === 0) continue
     sections.push(`## ${group}\n`)
@@ -37,7 +37,7 @@ export async function commandsPage(known: string, only?: readonly string[]): Pro
 }
 
 function contents(): string {
-  const rows = groups.flatMap((group) => {
+  const rows = helpSections.flatMap((group) => {
     const names = table.filter((entry) => entry.group === group).map(({ name }) => name)
     const links = names.sort().map((name) => `[${name}](#${name})`)
     return links.length === 0 ? [] : [`| ${group} | ${links.join(', ')} |\n`]
@@ -49,13 +49,13 @@ function globals(): string {
   const rows = globalFlags.map(({ name, short, defaultText, description, isSecret }) => {
     const flag = `${short === undefined ? '' : `\`-${short}\`, `}\`--${name}\``
     const initial = defaultText === '' || isSecret ? '' : ` (${code(defaultText)})`
-    return `| ${flag} | \`${variableOf(name)}\` | ${cell(description)}${initial} |\n`
+    return `| ${flag} | \`${envVariableName(name)}\` | ${cell(description)}${initial} |\n`
   })
   const head = '| flag | variable | meaning (default) |\n| --- | --- | --- |\n'
   return `## Flags of every command\n\n${head}${rows.join('')}`
 }
 
-async function sectionsOf(entry: Entry, known: string): Promise<string[]> {
+async function sectionsOf(entry: CommandEntry, known: string): Promise<string[]> {
   const defined = await entry.load()
   const own = await section([entry.name], entry.summary, defined, known)
   if (defined.kind === 'command') return [own]
@@ -73,35 +73,35 @@ const sectionIn = (known: string, name: string): string | undefined =>
 async function section(
   path: readonly string[],
   summary: string,
-  defined: Defined,
+  defined: CommandNode,
   known: string,
 ): Promise<string> {
   const name = path.join(' ')
-  const page: Page = pages[name] ?? { about: summary }
-  const declared = defined.words(new Command(path.at(-1)))
+  const page: ManualPage = pages[name] ?? { description: summary }
+  const declared = defined.declareArgs(new Command(path.at(-1)))
   const operands = declared.usage().replace('[options]', '').trim()
   const usage = `tsctl ${name}${operands === '' ? '' : ` ${operands}`}`
-  const parts = [`##${'#'.repeat(path.length)} ${name}\n`, `${page.about}\n`]
+  const parts = [`##${'#'.repeat(path.length)} ${name}\n`, `${page.description}\n`]
   if (defined.kind === 'command') parts.push(`\`\`\`\n${usage}\n\`\`\`\n`)
   const options = declared.options.filter(({ hidden }) => !hidden)
   if (options.length > 0) {
     parts.push(`| flag | meaning |\n| --- | --- |\n${options.map(flagRow).join('')}`)
   }
   parts.push(...(await examplesOf(page, known)))
-  if (page.scripts !== undefined) {
-    parts.push(`For scripts:\n\n${page.scripts.map((note) => `- ${note}\n`).join('')}`)
+  if (page.scriptNotes !== undefined) {
+    parts.push(`For scripts:\n\n${page.scriptNotes.map((note) => `- ${note}\n`).join('')}`)
   }
   return parts.join('\n')
 }
 
-async function examplesOf({ examples = [] }: Page, known: string): Promise<string[]> {
-  const run = examples.filter(({ onlyShown }) => onlyShown === undefined)
-  const lines = run.flatMap(({ before = [], run }) => [before, run])
+async function examplesOf({ examples = [] }: ManualPage, known: string): Promise<string[]> {
+  const run = examples.filter(({ skipReason }) => skipReason === undefined)
+  const lines = run.flatMap(({ setup = [], commands }) => [setup, commands])
   const printed = run.length === 0 ? [] : await transcripts(lines)
   return examples.map((example) => {
-    const typed = example.run.map((line) => `$ ${line}\n`).join('')
+    const typed = example.commands.map((line) => `$ ${line}\n`).join('')
     const text = printed[2 * run.indexOf(example) + 1] ?? typed
-    const title = `${example.what[0]?.toUpperCase()}${example.what.slice(1)}:\n\n\`\`\`console\n`
+    const title = `${example.title[0]?.toUpperCase()}${example.title.slice(1)}:\n\n\`\`\`console\n`
     const before = blockAfter(known, title, text)
     return `${title}${before ?? text}\`\`\`\n`
   })

@@ -3,7 +3,7 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import path from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { table } from '../../src/cli/commands/table.js'
-import { find } from '../../src/cli/framework/find.js'
+import { resolveCommand } from '../../src/cli/framework/resolve-command.js'
 
 const root = path.join(import.meta.dirname, '../..')
 const manual = readdirSync(path.join(root, 'docs')).filter((name) => name.endsWith('.md'))
@@ -52,7 +52,7 @@ describe.each(pages)('%s', (page) => {
       const words = line.split(/\s+/)
       // What stands behind -- is another program's.
       const own = words.includes('--') ? words.slice(0, words.indexOf('--')) : words
-      const found = await find(own, table).catch(() => undefined)
+      const found = await resolveCommand(own, table).catch(() => undefined)
       if (found === undefined) lost.push(`tsctl ${line}`)
       for (const word of found === undefined ? [] : own) {
         const [, flag] = /^--([a-z][\w-]*)/.exec(word) ?? []

@@ -3,12 +3,17 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { expect, test } from 'vitest'
-import { diagnosis, type Sign, type Step, table } from '../../src/connection/diagnosis/diagnosis.js'
+import {
+  type DiagnosisStep,
+  diagnose,
+  diagnosisTable,
+  type Symptom,
+} from '../../src/connection/diagnosis/diagnosis.js'
 
 const page = path.join(import.meta.dirname, '../../docs/troubleshooting.md')
 
 /** What the user sees, and the steps of the diagnosis that it belongs to. */
-const sections: Readonly<Record<string, readonly Step[]>> = {
+const sections: Readonly<Record<string, readonly DiagnosisStep[]>> = {
   'The endpoint is not reached': ['name', 'address', 'tcp'],
   'TLS and certificates': ['tls'],
   'Something else answers': ['http2', 'version'],
@@ -34,11 +39,13 @@ const places = new Proxy(known, {
   get: (_, name: string) => known[name] ?? name.toUpperCase(),
 })
 
-function tableOf(steps: readonly Step[]): string {
-  const signs = (Object.keys(table) as Sign[]).filter((sign) => steps.includes(table[sign].step))
+function tableOf(steps: readonly DiagnosisStep[]): string {
+  const signs = (Object.keys(diagnosisTable) as Symptom[]).filter((sign) =>
+    steps.includes(diagnosisTable[sign].step),
+  )
   const rows = signs.map((sign) => {
-    const { cause, remedy, isLasting, isWarning } = diagnosis({ sign, facts: places })
-    const when = isWarning ? 'by `doctor`' : isLasting ? 'at once' : 'at the time limit'
+    const { cause, remedy, isPermanent, isWarning } = diagnose({ symptom: sign, facts: places })
+    const when = isWarning ? 'by `doctor`' : isPermanent ? 'at once' : 'at the time limit'
     return `| ${cause} | ${remedy} | ${when} |`
   })
   return ['| what is wrong | what helps | told |', '| --- | --- | --- |', ...rows, ''].join('\n')
@@ -60,5 +67,5 @@ test.each(Object.entries(sections))('%s', (title, steps) => {
 
 test('every step is somewhere', () => {
   const covered = Object.values(sections).flat()
-  expect(new Set(covered)).toEqual(new Set(Object.values(table).map(({ step }) => step)))
+  expect(new Set(covered)).toEqual(new Set(Object.values(diagnosisTable).map(({ step }) => step)))
 })

@@ -5,7 +5,7 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { expect, test } from 'vitest'
-import { OutputClosed, printingTo } from '../../src/cli/framework/printing.js'
+import { createOutputWriter, OutputClosed } from '../../src/cli/framework/output-writer.js'
 import { DescriptorOutput } from '../../src/platform/descriptor-output.js'
 import { programWords } from '../support/program.js'
 
@@ -14,7 +14,7 @@ test('all of it comes in order, behind what others have written', async () => {
   const file = path.join(dir, 'log')
   const descriptor = openSync(file, 'a')
   writeSync(descriptor, 'before\n')
-  const printing = printingTo(new DescriptorOutput(descriptor, { isTTY: false }))
+  const printing = createOutputWriter(new DescriptorOutput(descriptor, { isTTY: false }))
   const pieces = ['small\n', 'x'.repeat(5000), '', 'y'.repeat(200_000), '\nlast\n']
   for (const piece of pieces) await printing.write(piece)
   await printing.flush()
@@ -27,7 +27,9 @@ test.each([
   ['at once', 1],
   ['in the background', 10_000],
 ])('a full disk is told: %s', async (_, size) => {
-  const printing = printingTo(new DescriptorOutput(openSync('/dev/full', 'w'), { isTTY: false }))
+  const printing = createOutputWriter(
+    new DescriptorOutput(openSync('/dev/full', 'w'), { isTTY: false }),
+  )
   await printing.write('x'.repeat(size))
   await expect(printing.flush()).rejects.toThrow(
     'write to standard output: no space left on device',
@@ -47,7 +49,7 @@ test('a reader that is gone ends the command', async () => {
   const pipe = path.join(dir, 'pipe')
   execFileSync('mkfifo', [pipe])
   const reader = openSync(pipe, constants.O_RDONLY | constants.O_NONBLOCK)
-  const printing = printingTo(new DescriptorOutput(openSync(pipe, 'w'), { isTTY: false }))
+  const printing = createOutputWriter(new DescriptorOutput(openSync(pipe, 'w'), { isTTY: false }))
   closeSync(reader)
   await printing.write('nobody reads this')
   await expect(printing.write('nor this')).rejects.toThrow(OutputClosed)

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { gunzipSync } from 'node:zlib'
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { LogFile, type Rotation } from '../../src/platform/log-file.js'
+import { LogFile, type LogRotation } from '../../src/platform/log-file.js'
 
 let dir: string
 beforeEach(() => {
@@ -15,12 +15,12 @@ afterEach(() => rmSync(dir, { recursive: true, force: true }))
 const dayMs = 24 * 60 * 60 * 1000
 const start = Date.UTC(2026, 11, 18, 17, 16, 41, 123)
 const limits = { sizeMaxBytes: 10, ageMaxMs: 0, backupsMax: 0 }
-const plain: Rotation = { ...limits, isLocalTime: false, isCompressed: false }
+const plain: LogRotation = { ...limits, isLocalTime: false, isCompressed: false }
 
 const file = (): string => path.join(dir, 'etcd.log')
 const read = (name: string): string => readFileSync(path.join(dir, name), 'utf8')
 
-function open(rotation?: Rotation, wall = () => start, problems: string[] = []): LogFile {
+function open(rotation?: LogRotation, wall = () => start, problems: string[] = []): LogFile {
   return new LogFile(file(), { rotation, wall, onProblem: (text) => problems.push(text) })
 }
 

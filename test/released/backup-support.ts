@@ -3,7 +3,7 @@ import { execFile } from 'node:child_process'
 import { mkdir } from 'node:fs/promises'
 import { promisify } from 'node:util'
 import { type Bucket, openBucket } from '../../src/data/s3/bucket.js'
-import { bucketSettings } from '../../src/data/s3/settings.js'
+import { loadBucketSettings } from '../../src/data/s3/settings.js'
 import { systemClock } from '../../src/platform/clock.js'
 import { systemFiles } from '../../src/platform/files.js'
 import { systemRandom } from '../../src/platform/random.js'
@@ -34,7 +34,7 @@ export const s3Env = (s3: S3Server): Record<string, string> => ({
 export async function createBucket(s3: S3Server): Promise<Bucket> {
   await s3.createBucket('backups')
   const machine = { env: s3Env(s3), files: systemFiles, clock: systemClock, random: systemRandom }
-  return openBucket('backups', await bucketSettings(machine))
+  return openBucket('backups', await loadBucketSettings(machine))
 }
 
 /** Replaces the location of the backup and its age, which differ from run to run. */

@@ -8,13 +8,13 @@ import { cp, mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/pr
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
-import { decodeBegin, encodeBegin } from '../../src/data/backup/begin.js'
 import { finishedFiles, readChain } from '../../src/data/backup/chain.js'
 import { openIndex } from '../../src/data/backup/key-index.js'
-import { proofIn, writeProof } from '../../src/data/backup/proof.js'
+import { decodeSegmentHeader, encodeSegmentHeader } from '../../src/data/backup/segment-header.js'
 import { folderStore } from '../../src/data/backup/store.js'
+import { readVerification, writeVerification } from '../../src/data/backup/verification-record.js'
 import { systemFiles } from '../../src/platform/files.js'
-import { thisProcess } from '../../src/storage/dir-lock.js'
+import { currentProcessOwner } from '../../src/storage/dir-lock.js'
 import { run } from '../cli/framework/run.js'
 import { startEmbedded } from '../support/embedded.js'
 import { programWords } from '../support/program.js'
@@ -120,7 +120,9 @@ describe.each(withBackup)('the backup of $name', ({ folder }) => {
       for (const name of names) {
         const content = await readFile(path.join(backup, name), 'latin1')
         const [json = ''] = /\{"format":(?:[^{}]|\{(?:[^{}]|\{[^{}]*\})*\})*\}/.exec(content) ?? []
-        expect(encodeBegin(decodeBegin(Buffer.from(json), name)).toString()).toBe(json)
+        expect(encodeSegmentHeader(decodeSegmentHeader(Buffer.from(json), name)).toString()).toBe(
+          json,
+        )
       }
     })
 
@@ -131,18 +133,18 @@ describe.each(withBackup)('the backup of $name', ({ folder }) => {
       expect(files.length).toBeGreaterThanOrEqual(6)
       for (const file of files) {
         const index = await openIndex(store, file)
-        expect(await index?.fits(store, file), file.name).toBe(true)
+        expect(await index?.matches(store, file), file.name).toBe(true)
         await index?.close()
       }
     })
 
     test('has a verification result that is written again byte for byte', async () => {
       const backup = await unpack('folder')
-      const verification = await proofIn(folderStore(backup, systemFiles))
+      const verification = await readVerification(folderStore(backup, systemFiles))
       if (verification === undefined) throw new Error('the verification result was not read')
       const copy = path.join(dir, 'copy')
       await mkdir(copy)
-      await writeProof(folderStore(copy, systemFiles), verification)
+      await writeVerification(folderStore(copy, systemFiles), verification)
       const [name = ''] = await readdir(copy)
       expect(await readFile(`${copy}/${name}`, 'utf8')).toBe(
         await readFile(`${backup}/${name}`, 'utf8'),
@@ -155,7 +157,7 @@ describe.each(withBackup)('the backup of $name', ({ folder }) => {
       const lockFile = path.join(backup, 'follow.lock')
       const lockFormat = /^\d+ \d+ [0-9a-f-]{36}\n$/
       expect(await readFile(lockFile, 'utf8')).toMatch(lockFormat)
-      const owner = `${(await thisProcess(systemFiles)).identity}\n`
+      const owner = `${(await currentProcessOwner(systemFiles)).identity}\n`
       expect(owner).toMatch(lockFormat)
       await writeFile(lockFile, owner)
       const { stderr } = await run(['backup', 'follow', backup])

@@ -5,7 +5,7 @@ import { readFileSync } from 'node:fs'
 import path from 'node:path'
 import { Command } from 'commander'
 import { table } from '../../src/cli/commands/table.js'
-import type { DefinedCommand, DefinedGroup } from '../../src/cli/framework/context.js'
+import type { DefinedCommand, DefinedGroup } from '../../src/cli/framework/command.js'
 import { globalFlags } from '../../src/cli/framework/global-flags.js'
 
 export interface Surface {
@@ -38,10 +38,10 @@ async function commands(): Promise<Record<string, Words>> {
   const found: Record<string, Words> = {}
   for (const { name, load } of table) {
     const defined: DefinedCommand | DefinedGroup = await load()
-    found[name] = wordsOf(defined.words(new Command(name)))
+    found[name] = wordsOf(defined.declareArgs(new Command(name)))
     if (defined.kind !== 'group') continue
     for (const [below, { command }] of Object.entries(defined.commands)) {
-      found[`${name} ${below}`] = wordsOf(command.words(new Command(below)))
+      found[`${name} ${below}`] = wordsOf(command.declareArgs(new Command(below)))
     }
   }
   return found

@@ -10,7 +10,7 @@ import {
   TxnRequest,
   WatchRequest,
 } from '../../src/protocol/etcd/gen/rpc.js'
-import { frame } from '../../src/protocol/grpc/frame.js'
+import { frameMessage } from '../../src/protocol/grpc/message-framing.js'
 import { type Ground, groundOf } from '../conformance/imitations/ground.js'
 import { eventually } from '../support/cluster.js'
 import { type Embedded, startEmbedded } from '../support/embedded.js'
@@ -186,7 +186,9 @@ describe('clients that never read', () => {
         return room
       }
       const call = { path, metadata: {}, signal: AbortSignal.abort(), peer: { address: '@' } }
-      const answer = Promise.resolve(handler.handle(Buffer.from(request), { ...call, roomFor }))
+      const answer = Promise.resolve(
+        handler.handle(Buffer.from(request), { ...call, reserveResponse: roomFor }),
+      )
       // What comes later is answered before.
       await serves()
       expect(await Promise.race([answer, 'it waits'])).toBe('it waits')
@@ -200,7 +202,7 @@ describe('clients that never read', () => {
   test('of a watch hold no more events than there is room for, and nobody up', async () => {
     using client = await connect({ reads: false })
     const create = WatchRequest.fromPartial({ create_request: { key } })
-    const payload = frame(WatchRequest.encode(create).finish())
+    const payload = frameMessage(WatchRequest.encode(create).finish())
     await client.send(callHead(watch, 1), frameBytes(data, { stream: 1, payload }))
     await eventually('it watches', async () => openCalls() === 1 || undefined)
     const value = Buffer.alloc(1_000_000, 'x')

@@ -6,8 +6,8 @@ import http2 from 'node:http2'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import type { Json } from '../../src/protocol/etcd/exact-json.js'
 import { enums, messages, methods } from '../../src/protocol/etcd/gen/schema.js'
-import { frame } from '../../src/protocol/grpc/frame.js'
-import { encodeJson } from '../../src/server/http/json.js'
+import { frameMessage } from '../../src/protocol/grpc/message-framing.js'
+import { encodeFromJson } from '../../src/server/http/json.js'
 import { type Ground, groundOf, onBoth } from '../conformance/imitations/ground.js'
 import { seededRandom } from '../support/cutting-proxy.js'
 import { type Embedded, startEmbedded } from '../support/embedded.js'
@@ -49,7 +49,7 @@ const broken: Record<string, Broken> = {
   },
   'an unknown encoding, though not used': {
     head: { 'grpc-encoding': 'deflate' },
-    bytes: frame(request),
+    bytes: frameMessage(request),
     status: unknownEncoding,
   },
   'a flag that is none': {
@@ -69,20 +69,20 @@ const broken: Record<string, Broken> = {
     status: tooLarge(0xffffffff),
   },
   'a field cut off': {
-    bytes: frame(Buffer.from('0aff', 'hex')),
+    bytes: frameMessage(Buffer.from('0aff', 'hex')),
     status: `${unary}unexpected EOF`,
   },
   'a number without end': {
-    bytes: frame(Buffer.from('18ffffffffffffffffffffff', 'hex')),
+    bytes: frameMessage(Buffer.from('18ffffffffffffffffffffff', 'hex')),
     status: `${unary}proto: integer overflow`,
   },
   'a field of another type': {
-    bytes: frame(Buffer.from('0801', 'hex')),
+    bytes: frameMessage(Buffer.from('0801', 'hex')),
     status: `${unary}proto: wrong wireType = 0 for field Key`,
   },
   'a revocation that is none': {
     path: '/etcdserverpb.Lease/LeaseRevoke',
-    bytes: frame(Buffer.from('08', 'hex')),
+    bytes: frameMessage(Buffer.from('08', 'hex')),
     status: `${unary}unexpected EOF`,
   },
   'a watch that breaks off': {
@@ -108,7 +108,7 @@ onBoth({}, (ground) => {
     [watch, '0aff'],
     [keepAlive, '08'],
   ])('%s with a request that is none', async (path, hex) => {
-    const status = await statusOf(ground(), { path, bytes: frame(Buffer.from(hex, 'hex')) })
+    const status = await statusOf(ground(), { path, bytes: frameMessage(Buffer.from(hex, 'hex')) })
     expect(status).toBe(`13 ${ground().by(versionDifferences.malformedInStream)}`)
     expect(await ground().client.outcome('Range', { key: Buffer.from('k') })).toBe('ok')
   })
@@ -155,7 +155,7 @@ describe('well-formed requests with absurd fields', () => {
     for (let round = 0; round < 8; round++) {
       for (const path of paths) {
         const type = methods[path]?.request ?? ''
-        const message = encodeJson(type, absurd(type, random, 0))
+        const message = encodeFromJson(type, absurd(type, random, 0))
         const outcome = await outcomeOf(ground.channel.unary(path, message, { deadlineMs: 5_000 }))
         outcomes.set(outcome, (outcomes.get(outcome) ?? 0) + 1)
       }

@@ -4,7 +4,7 @@ import { once } from 'node:events'
 import net from 'node:net'
 import tls from 'node:tls'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
-import { selfSigned } from '../../src/server/tls/self-signed.js'
+import { createSelfSigned } from '../../src/server/tls/self-signed.js'
 import { run } from '../cli/framework/run.js'
 import { eventually } from '../support/cluster.js'
 import { type Embedded, startEmbedded } from '../support/embedded.js'
@@ -120,7 +120,7 @@ test('plain text at a port for metrics', async () => {
 
 describe('a certificate', () => {
   const made = (year: number) =>
-    selfSigned(['localhost'], { nowMs: Date.UTC(year, 0, 2), serial: Buffer.alloc(15, 7) })
+    createSelfSigned(['localhost'], { nowMs: Date.UTC(year, 0, 2), serial: Buffer.alloc(15, 7) })
   const year = new Date().getUTCFullYear()
   const notVerified = 'tls: failed to verify client certificate: x509: certificate '
 

@@ -7,15 +7,15 @@ import { systemRandom as random } from '../../src/platform/random.js'
 import { ConfChange, type Entry, EntryType } from '../../src/protocol/etcd/gen/raft.js'
 import { InternalRaftRequest } from '../../src/protocol/etcd/gen/raft_internal.js'
 import { PutRequest } from '../../src/protocol/etcd/gen/rpc.js'
-import { Applier, type ApplierParts, type Outcome } from '../../src/server/apply.js'
+import { Applier, type ApplierDeps, type Outcome } from '../../src/server/apply.js'
 import { Membership } from '../../src/server/membership/membership.js'
-import { Figures } from '../../src/server/metrics/figures.js'
-import { logEntry, requestField } from '../../src/server/proposer.js'
-import { Wait } from '../../src/server/wait.js'
-import { newState } from '../../src/storage/apply/state.js'
-import { Passwords } from '../../src/storage/auth/password.js'
+import { MemberStats } from '../../src/server/metrics/member-stats.js'
+import { encodeLogEntry, requestField } from '../../src/server/proposer.js'
+import { RequestWait } from '../../src/server/wait.js'
+import { createAppliedState } from '../../src/storage/apply/state.js'
+import { PasswordHasher } from '../../src/storage/auth/password.js'
 import { SimpleTokens } from '../../src/storage/auth/token.js'
-import { addMember } from '../../src/storage/initial-cluster.js'
+import { addMemberConfChange } from '../../src/storage/initial-cluster.js'
 
 const url = 'http://127.0.0.1:2380'
 const member = (id: bigint) => ({
@@ -31,22 +31,22 @@ const entries: Entry[] = [1n, 2n].map((id, at) => ({
   Type: EntryType.EntryConfChange,
   Term: 1,
   Index: at + 1,
-  Data: Buffer.from(ConfChange.encode(addMember(0n, member(id))).finish()),
+  Data: Buffer.from(ConfChange.encode(addMemberConfChange(0n, member(id))).finish()),
 }))
 
 /** Ids that raft was told of by an applier whose state contains everything up to `index`. */
 function told(membership: Membership, index: number): bigint[] {
   const ids: bigint[] = []
-  const parts: Partial<ApplierParts> = {
+  const parts: Partial<ApplierDeps> = {
     membership,
-    wait: new Wait<Outcome>(),
+    wait: new RequestWait<Outcome>(),
     applyConfChange: ({ node_id }) => ids.push(node_id),
     onConfChange: () => {},
-    figures: new Figures({ clock: systemClock, log: silentLog }, 100),
-    slow: { applyMs: Number.POSITIVE_INFINITY, onApplied: () => {} },
+    stats: new MemberStats({ clock: systemClock, log: silentLog }, 100),
+    slow: { applyThresholdMs: Number.POSITIVE_INFINITY, onApplied: () => {} },
   }
   // Nothing but membership changes comes out of this log, so the rest is never asked for.
-  const applier = new Applier(parts as ApplierParts, { index, term: 1 }, new Membership(9n))
+  const applier = new Applier(parts as ApplierDeps, { index, term: 1 }, new Membership(9n))
   applier.apply(entries)
   return ids
 }
@@ -60,18 +60,29 @@ test('a change that was refused reaches raft without effect, after a restart too
 })
 
 test('an entry does what its own bytes say, though a request with its id waits here', async () => {
-  const wait = new Wait<Outcome>()
+  const wait = new RequestWait<Outcome>()
   const machine = { clock: systemClock, random, log: silentLog }
   const tokens = new SimpleTokens(machine, 60)
-  const parts: Partial<ApplierParts> = {
-    ...newState({ ...machine, minTtlSeconds: 2, passwords: new Passwords(4, random), tokens }),
-    ...{ wait, onGrown: () => {}, figures: new Figures(machine, 100) },
-    slow: { applyMs: Number.POSITIVE_INFINITY, onApplied: () => {} },
+  const parts: Partial<ApplierDeps> = {
+    ...createAppliedState({
+      ...machine,
+      minTtlSeconds: 2,
+      passwords: new PasswordHasher(4, random),
+      tokens,
+    }),
+    wait,
+    onGrown: () => {},
+    stats: new MemberStats(machine, 100),
+    slow: { applyThresholdMs: Number.POSITIVE_INFINITY, onApplied: () => {} },
   }
-  const applier = new Applier(parts as ApplierParts, { index: 0, term: 1 }, new Membership(9n))
+  const applier = new Applier(parts as ApplierDeps, { index: 0, term: 1 }, new Membership(9n))
   const put = (key: string) => PutRequest.fromPartial({ key: Buffer.from(key) })
   const entry = (id: bigint, key: string): Buffer =>
-    logEntry({ id, who: undefined }, requestField.put, PutRequest.encode(put(key)).finish())
+    encodeLogEntry(
+      { id, identity: undefined },
+      requestField.put,
+      PutRequest.encode(put(key)).finish(),
+    )
   const data = entry(1n, 'mine')
   const request = InternalRaftRequest.fromPartial({ put: put('mine') })
   const outcomes = [1n, 2n].map((id) => wait.register(id, 0, { data, request }))

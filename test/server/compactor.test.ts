@@ -2,20 +2,20 @@
 import { expect, test } from 'vitest'
 import { silentLog } from '../../src/platform/log.js'
 import { EtcdError } from '../../src/protocol/etcd/rpc-errors.js'
-import { autoCompact } from '../../src/server/compactor.js'
+import { startAutoCompaction } from '../../src/server/compactor.js'
 import { newManualClock } from '../support/manual-clock.js'
 
 const minute = 60_000
 
 function compacting(
-  config: Parameters<typeof autoCompact>[0],
+  config: Parameters<typeof startAutoCompaction>[0],
   answer: (revision: number) => Promise<unknown> = async () => {},
 ) {
   const clock = newManualClock()
   const asked: number[] = []
   const warnings: string[] = []
   const store = { revision: 100 }
-  autoCompact(config, {
+  startAutoCompaction(config, {
     clock,
     log: { ...silentLog, warn: (msg) => warnings.push(msg) },
     revision: () => store.revision,

@@ -63,8 +63,12 @@ test('what follows from other settings follows them', () => {
 
 test('zero is the default where nothing would work with it', () => {
   const zeros = {
-    ...{ snapshotCount: 0, snapshotCatchupEntries: 0, maxConcurrentStreams: 0 },
-    ...{ watchProgressNotifyIntervalMs: 0, authTokenTtlSeconds: 0, selfSignedCertValidityYears: 0 },
+    snapshotCount: 0,
+    snapshotCatchupEntries: 0,
+    maxConcurrentStreams: 0,
+    watchProgressNotifyIntervalMs: 0,
+    authTokenTtlSeconds: 0,
+    selfSignedCertValidityYears: 0,
   }
   expect(serverConfig(zeros)).toEqual(serverConfig({}))
   expect(serverConfig({ watchProgressNotifyIntervalMs: 1 })).toMatchObject({

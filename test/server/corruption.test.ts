@@ -4,9 +4,9 @@ import { silentLog } from '../../src/platform/log.js'
 import { EtcdError } from '../../src/protocol/etcd/rpc-errors.js'
 import {
   CompactionCheck,
-  checkInitially,
-  checkPeriodically,
-  type LeaderCheckParts,
+  type LeaderCheckDeps,
+  runInitialCorruptionCheck,
+  runPeriodicCorruptionCheck,
 } from '../../src/server/corruption.js'
 import type { PeerHashKv } from '../../src/server/peer/transport.js'
 
@@ -26,7 +26,7 @@ function members(own: Says, others: readonly Says[]) {
     if (answer === undefined) throw new EtcdError('futureRevision')
     return answer
   }
-  const parts: LeaderCheckParts = {
+  const parts: LeaderCheckDeps = {
     memberId: 1n,
     log: silentLog,
     members: () =>
@@ -35,7 +35,7 @@ function members(own: Says, others: readonly Says[]) {
         return { id, peerUrls: [`m${id}`], name: '', clientUrls: [], isLearner: false }
       }),
     hashKv: async (revision) => said(own, revision),
-    async ask(url, revision) {
+    async fetchPeerHash(url, revision) {
       asked.push(`${url}@${revision}`)
       return said(others[Number(url.slice(1)) - 2] ?? (() => undefined), revision)
     },
@@ -55,7 +55,7 @@ test.each<[string, Says, boolean]>([
 ])('before it serves, a member meets one that has %s', async (_name, other, isFine) => {
   const { parts, asked } = members(same, [same, other])
   const problem = '1 found data inconsistency with peers'
-  const check = checkInitially(parts)
+  const check = runInitialCorruptionCheck(parts)
   await (isFine ? check : expect(check).rejects.toThrow(problem))
   expect(asked.sort()).toEqual(['m2@9', 'm3@9'])
 })
@@ -69,14 +69,14 @@ test.each<[string, Says, readonly bigint[]]>([
   ['nothing, as it is behind', () => undefined, []],
 ])('now and then the leader meets a follower that has %s', async (_name, other, alarmed) => {
   const { parts, alarms } = members(same, [same, other])
-  await checkPeriodically(parts)
+  await runPeriodicCorruptionCheck(parts)
   expect(alarms).toEqual(alarmed)
 })
 
 test('a leader that gives two hashes for one revision gets the alarm itself, and nobody else', async () => {
   let hash = 70
   const { parts, alarms } = members(() => at(9, hash++), [() => at(9, 5)])
-  await checkPeriodically(parts)
+  await runPeriodicCorruptionCheck(parts)
   expect(alarms).toEqual([1n])
 })
 

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import type { Connection } from '../../src/connection/connect.js'
-import { MemoryRoom } from '../../src/server/quota.js'
+import { MemoryBudget } from '../../src/server/quota.js'
 import { connected, failure } from '../connection/connecting.js'
 import { memoryGroup } from '../support/control-group.js'
 import { binary } from '../support/program.js'
@@ -84,7 +84,7 @@ test.each([
 ])('%s is full when deleting every key would no longer fit', (_, limits) => {
   const isFull = (deletionHeapBytes: number) => {
     const memory = { heapBytes: 50e6, bufferBytes: 0, deletionHeapBytes, deletionBufferBytes: 0 }
-    return new MemoryRoom(() => memory, limits).isFull
+    return new MemoryBudget(() => memory, limits).isFull
   }
   expect([isFull(0), isFull(20e6)]).toEqual([false, true])
 })

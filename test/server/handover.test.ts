@@ -1,6 +1,6 @@
 // Who is handed the leadership when a leader stops.
 import { describe, expect, test } from 'vitest'
-import { successor } from '../../src/server/leadership.js'
+import { chooseSuccessor } from '../../src/server/leadership.js'
 import type { ProgressView } from '../../src/server/raft/raw-node.js'
 
 interface Other {
@@ -22,7 +22,7 @@ function successorAmong(...others: Other[]): bigint | undefined {
   const followers = others.map(({ id, match = 0, state = 'probe' }) => {
     return [id, { match, state }] as const
   })
-  return successor({ memberId: 1n, membership, transport }, new Map([leader, ...followers]))
+  return chooseSuccessor({ memberId: 1n, membership, transport }, new Map([leader, ...followers]))
 }
 
 describe('the successor of a leader', () => {

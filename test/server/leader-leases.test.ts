@@ -41,7 +41,7 @@ function memberWith(parts: {
     clock: parts.clock ?? systemClock,
     requestTimeoutMs: 5_000,
     electionTimeoutMs: 1_000,
-    peerAsk: {},
+    peerRequestOptions: {},
   })
   return { leases, node, lessor }
 }
@@ -67,7 +67,7 @@ describe('a leader', () => {
       node.leader = other
     }
     const { leases } = memberWith({ leader: self, confirm, end })
-    await expect(leases.renewHere(lease)).rejects.toEqual(new EtcdError('notLeader'))
+    await expect(leases.renewAsLeader(lease)).rejects.toEqual(new EtcdError('notLeader'))
     const { leases: more } = memberWith({ leader: self, confirm, end })
     expect(await more.renew(lease, forEver)).toBe(33)
     const { leases: again } = memberWith({ leader: self, confirm, end })
@@ -80,8 +80,8 @@ describe('a leader', () => {
     }
     const { leases } = memberWith({ leader: self, confirm })
     const late = expect.objectContaining({ code: 'timeoutWaitAppliedIndex' })
-    await expect(leases.renewHere(lease)).rejects.toEqual(late)
-    await expect(leases.timeToLiveHere(lease)).rejects.toEqual(late)
+    await expect(leases.renewAsLeader(lease)).rejects.toEqual(late)
+    await expect(leases.timeToLiveAsLeader(lease)).rejects.toEqual(late)
   })
 
   test('says at once what is a fault of its own', async () => {
@@ -96,8 +96,8 @@ describe('a leader', () => {
 
   test('does not say how long a lease lives before it keeps the time', async () => {
     const { leases } = memberWith({ leader: self, isPrimary: false })
-    await expect(leases.timeToLiveHere(lease)).rejects.toEqual(new EtcdError('notLeader'))
-    await expect(leases.renewHere(lease)).rejects.toEqual(new EtcdError('notLeader'))
+    await expect(leases.timeToLiveAsLeader(lease)).rejects.toEqual(new EtcdError('notLeader'))
+    await expect(leases.renewAsLeader(lease)).rejects.toEqual(new EtcdError('notLeader'))
   })
 })
 

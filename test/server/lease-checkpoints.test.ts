@@ -8,7 +8,7 @@ import type { Connection } from '../../src/connection/connect.js'
 import { silentLog } from '../../src/platform/log.js'
 import { LeaseCheckpointRequest } from '../../src/protocol/etcd/gen/raft_internal.js'
 import { startServer } from '../../src/sdk/test-server/library.js'
-import { checkpointLeases } from '../../src/server/background.js'
+import { startLeaseCheckpoints } from '../../src/server/background.js'
 import { requestField } from '../../src/server/proposer.js'
 import { connected } from '../connection/connecting.js'
 import { copyInUse } from '../support/embedded.js'
@@ -111,8 +111,8 @@ test('what cannot be written down is due again', async () => {
     proposed.push([field, LeaseCheckpointRequest.decode(message)])
     return Promise.reject(new Error('not now'))
   }
-  const lessor = { dueCheckpoints: () => due.shift() ?? [] }
-  checkpointLeases({ lessor, proposer: { propose }, clock, log: silentLog })
+  const lessor = { takeDueCheckpoints: () => due.shift() ?? [] }
+  startLeaseCheckpoints({ lessor, proposer: { propose }, clock, log: silentLog })
   clock.advance(500)
   await new Promise(setImmediate)
   clock.advance(500)

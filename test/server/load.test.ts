@@ -93,7 +93,9 @@ describe('100 watchers and 1000 leases, held while 5000 writes pass', () => {
       const rounds: Promise<bigint[]>[] = []
       let answered = 0
       await writeAll(client, account, {
-        ...{ count: 5000, inFlight, write },
+        count: 5000,
+        inFlight,
+        write,
         onWritten: () => {
           if (++answered % 1000 === 0) rounds.push(keepAlive.round())
         },
@@ -130,12 +132,14 @@ test('of 1000 leases those that are renewed outlive those that are not, with the
   await grantAll(client, ids, ttlSeconds)
   // Five keys to a lease, and five hundred more to the last one that is forgotten.
   await writeAll(client, account, {
-    ...{ count: 5000, inFlight },
+    count: 5000,
+    inFlight,
     write: (number) => ({ key: `leased/${number}`, value: 'v', lease: ids[number % 1000] ?? 0n }),
   })
   const lastForgotten = forgotten.at(-1) ?? 0n
   await writeAll(client, account, {
-    ...{ count: 500, inFlight },
+    count: 500,
+    inFlight,
     write: (number) => ({ key: `many/${number}`, value: 'v', lease: lastForgotten }),
   })
   const call = await WatchCall.open(client, account, [{ key: 'leased/', end: 'many0' }])

@@ -6,7 +6,7 @@ import net from 'node:net'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
-import { ConnectionRoom } from '../../src/protocol/grpc/server/connection-room.js'
+import { ConnectionLimiter } from '../../src/protocol/grpc/server/connection-limiter.js'
 import { connected } from '../connection/connecting.js'
 import { startServerProcess } from '../support/server-process.js'
 
@@ -32,11 +32,11 @@ test('idle connections leave a server the files that it needs', async () => {
 })
 
 test('members find room where clients do not, and closed connections give theirs back', () => {
-  const room = new ConnectionRoom(() => 400)
+  const room = new ConnectionLimiter(() => 400)
   const clients = Array.from({ length: 250 }, () => new net.Socket())
-  expect(clients.every((socket) => room.take(socket))).toBe(true)
-  expect(room.take(new net.Socket())).toBe(false)
-  expect(room.take(new net.Socket(), { isMember: true })).toBe(true)
+  expect(clients.every((socket) => room.tryAdmit(socket))).toBe(true)
+  expect(room.tryAdmit(new net.Socket())).toBe(false)
+  expect(room.tryAdmit(new net.Socket(), { isMember: true })).toBe(true)
   for (const socket of clients.slice(0, 2)) socket.emit('close')
-  expect(room.take(new net.Socket())).toBe(true)
+  expect(room.tryAdmit(new net.Socket())).toBe(true)
 })

@@ -130,8 +130,11 @@ test('a certificate that is renewed is shown to members that are dialled from th
   // Another member as far as the dialling one can tell; it never answers.
   const other = tls.createServer(
     {
-      ...{ cert: await readFile(members('two.crt')), key: await readFile(members('key.pem')) },
-      ...{ ca: await readFile(members('ca.crt')), requestCert: true, rejectUnauthorized: true },
+      cert: await readFile(members('two.crt')),
+      key: await readFile(members('key.pem')),
+      ca: await readFile(members('ca.crt')),
+      requestCert: true,
+      rejectUnauthorized: true,
     },
     (socket) => {
       shown.push(String(socket.getPeerCertificate().subject.CN))
@@ -145,9 +148,13 @@ test('a certificate that is renewed is shown to members that are dialled from th
   const stop = new AbortController()
   const starting = startServer(
     serverConfig({
-      ...{ ...named('one'), peerCertFile: own, name: 'm0', dataDir: path.join(dir, 'm0') },
+      ...named('one'),
+      peerCertFile: own,
+      name: 'm0',
+      dataDir: path.join(dir, 'm0'),
       listenClientUrls: ['http://127.0.0.1:0'],
-      ...{ listenPeerUrls: [url], initialAdvertisePeerUrls: [url] },
+      listenPeerUrls: [url],
+      initialAdvertisePeerUrls: [url],
       initialCluster: `m0=${url},m1=https://127.0.0.1:${port}`,
     }),
     systemPlatform('error', () => {}),

@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import type { TLSSocket } from 'node:tls'
 import { describe, expect, test } from 'vitest'
-import { serverSettings } from '../../src/cli/commands/server/flags.js'
+import { parseServerSettings } from '../../src/cli/commands/server/flags.js'
 import type { ServerConfig } from '../../src/server/config.js'
 import { startEmbedded } from '../support/embedded.js'
 import { describeWithEtcd, freePorts, startRealEtcd } from '../support/real-etcd.js'
@@ -100,7 +100,7 @@ function configOf(flags: readonly string[]): Partial<ServerConfig> {
       return [name, text || 'true'] as const
     }),
   )
-  return serverSettings((name) => texts.get(name), { logLevel: 'info' }).given
+  return parseServerSettings((name) => texts.get(name), { logLevel: 'info' }).overrides
 }
 
 describe.each(rules)('with $flags', ({ flags, atClientPort, atPeerPort, isNew }) => {

@@ -3,9 +3,9 @@ import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { InternalRaftRequest } from '../../src/protocol/etcd/gen/raft_internal.js'
 import { PutRequest } from '../../src/protocol/etcd/gen/rpc.js'
-import { idBehind, type Outcome } from '../../src/server/apply.js'
-import { logEntry, Proposer, RequestIds, requestField } from '../../src/server/proposer.js'
-import { Wait } from '../../src/server/wait.js'
+import { type Outcome, parseIdHeader } from '../../src/server/apply.js'
+import { encodeLogEntry, Proposer, RequestIds, requestField } from '../../src/server/proposer.js'
+import { RequestWait } from '../../src/server/wait.js'
 import type { Identity } from '../../src/storage/auth/token.js'
 import { newManualClock } from '../support/manual-clock.js'
 
@@ -15,11 +15,11 @@ function logged(who: Identity | undefined): InternalRaftRequest {
     propose: (data: Buffer) => void entries.push(data),
     proposeConfChange: () => {},
   }
-  const parts = { node, wait: new Wait<Outcome>(), ids: new RequestIds(7n, 0) }
+  const parts = { node, wait: new RequestWait<Outcome>(), ids: new RequestIds(7n, 0) }
   const limits = { requestBytesMax: 1000, timeoutMs: 1000 }
   const proposer = new Proposer({ ...parts, clock: newManualClock() }, limits)
   const put = PutRequest.fromPartial({ key: Buffer.from('k'), value: Buffer.from('v') })
-  void proposer.propose(requestField.put, PutRequest.encode(put).finish(), { who })
+  void proposer.propose(requestField.put, PutRequest.encode(put).finish(), { identity: who })
   return InternalRaftRequest.decode(entries[0] ?? Buffer.alloc(0))
 }
 
@@ -53,21 +53,25 @@ test('an entry for nobody in particular is what the codec writes, whatever the i
   )
   fc.assert(
     fc.property(ids, (id) => {
-      expect(logEntry({ id, who: undefined }, requestField.put, message)).toEqual(encoded(id))
-      expect(idBehind(encoded(id))).toEqual({ id, requestEnd: message.length + 3 })
+      expect(encodeLogEntry({ id, identity: undefined }, requestField.put, message)).toEqual(
+        encoded(id),
+      )
+      expect(parseIdHeader(encoded(id))).toEqual({ id, requestEnd: message.length + 3 })
     }),
   )
   for (const bits of [7n, 14n, 28n, 31n, 32n, 35n, 56n, 63n]) {
     for (const id of [2n ** bits - 1n, 2n ** bits]) {
-      expect(logEntry({ id, who: undefined }, requestField.put, message)).toEqual(encoded(id))
-      expect(idBehind(encoded(id))).toEqual({ id, requestEnd: message.length + 3 })
+      expect(encodeLogEntry({ id, identity: undefined }, requestField.put, message)).toEqual(
+        encoded(id),
+      )
+      expect(parseIdHeader(encoded(id))).toEqual({ id, requestEnd: message.length + 3 })
     }
   }
 })
 
 test('so is one for a user', () => {
   const who = { user: 'ann', revision: 300 }
-  expect(logEntry({ id: 2n ** 63n, who }, requestField.put, message)).toEqual(
+  expect(encodeLogEntry({ id: 2n ** 63n, identity: who }, requestField.put, message)).toEqual(
     encoded(2n ** 63n, { username: 'ann', auth_revision: '300' }),
   )
 })
@@ -77,6 +81,6 @@ test('the id is read only where nothing else is in the header', () => {
   const old = InternalRaftRequest.encode(InternalRaftRequest.fromPartial({ ID: '7', put })).finish()
   const cut = encoded(7n).subarray(0, -1)
   for (const data of [...entries, Buffer.from(old), cut, Buffer.of(0x22), Buffer.alloc(0)]) {
-    expect(idBehind(data)).toBeUndefined()
+    expect(parseIdHeader(data)).toBeUndefined()
   }
 })

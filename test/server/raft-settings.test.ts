@@ -7,15 +7,20 @@ import { MemoryStorage } from '../../src/server/raft/storage.js'
 import { trimLog } from '../../src/server/raft-settings.js'
 
 const entry = (index: number): Entry => ({
-  ...{ Term: 1, Index: index, Type: EntryType.EntryNormal },
+  Term: 1,
+  Index: index,
+  Type: EntryType.EntryNormal,
   Data: Buffer.from(`entry ${index}`),
 })
 
 function membershipOf(count: number): Membership {
   const membership = new Membership(1n)
   const members = Array.from({ length: count }, (_, at) => ({
-    ...{ id: BigInt(at + 1), name: `m${at + 1}`, isLearner: false },
-    ...{ peerUrls: [`http://m${at + 1}:2380`], clientUrls: [] },
+    id: BigInt(at + 1),
+    name: `m${at + 1}`,
+    isLearner: false,
+    peerUrls: [`http://m${at + 1}:2380`],
+    clientUrls: [],
   }))
   membership.restore(members, [])
   return membership

@@ -13,7 +13,7 @@ function newRounds(applied = 10) {
   const lines: string[] = []
   const log = lineLog('warn', (line) => lines.push(JSON.parse(line).msg), clock.wall)
   const ask = (context: Buffer) => void asked.push(Buffer.from(context))
-  const rounds = new ReadRounds({ clock, log, requestTimeoutMs, ask }, applied)
+  const rounds = new ReadRounds({ clock, log, requestTimeoutMs, sendReadIndex: ask }, applied)
   const told: string[] = []
   const join = (name: string) => {
     rounds.join().then(
@@ -32,18 +32,18 @@ test('reads that come while a question is under way share the next one', async (
   const { rounds, asked, join, settled } = newRounds()
   for (const name of ['a', 'b', 'c']) join(name)
   expect(asked).toHaveLength(1)
-  rounds.answered(10, asked[0] as Buffer)
+  rounds.onReadIndex(10, asked[0] as Buffer)
   expect(await settled()).toEqual(['a'])
-  rounds.ask()
+  rounds.startRound()
   expect(asked).toHaveLength(2)
   // The answer to the first one once more, as it was repeated.
-  rounds.answered(10, asked[0] as Buffer)
+  rounds.onReadIndex(10, asked[0] as Buffer)
   expect(await settled()).toEqual([])
-  rounds.answered(12, asked[1] as Buffer)
+  rounds.onReadIndex(12, asked[1] as Buffer)
   expect(await settled()).toEqual([])
-  rounds.applied(11)
+  rounds.onApplied(11)
   expect(await settled()).toEqual([])
-  rounds.applied(12)
+  rounds.onApplied(12)
   expect(await settled()).toEqual(['b', 'c'])
 })
 
@@ -64,29 +64,29 @@ test('a question is repeated as it was, and given up in the end', async () => {
     'waiting for ReadIndex response took too long, retrying',
     'timed out waiting for read index response (local node might have slow network)',
   ])
-  expect(rounds.figures).toEqual({ slow: 1, failed: 0 })
-  rounds.answered(10, asked.at(-1) as Buffer)
+  expect(rounds.stats).toEqual({ slow: 1, failed: 0 })
+  rounds.onReadIndex(10, asked.at(-1) as Buffer)
   expect(await settled()).toEqual(['b'])
 })
 
 test('an index that is not applied in time is not waited for', async () => {
   const { rounds, clock, asked, join, settled } = newRounds()
   join('a')
-  rounds.answered(11, asked[0] as Buffer)
+  rounds.onReadIndex(11, asked[0] as Buffer)
   clock.advance(requestTimeoutMs)
   rounds.tick()
   expect(await settled()).toEqual(['a: timeout'])
-  rounds.applied(11)
+  rounds.onApplied(11)
   expect(await settled()).toEqual([])
 })
 
 test('all who wait are told of an end', async () => {
   const { rounds, asked, join, settled } = newRounds()
   join('known')
-  rounds.answered(11, asked[0] as Buffer)
+  rounds.onReadIndex(11, asked[0] as Buffer)
   join('asked')
   join('next')
   rounds.fail(new EtcdError('stopped'))
   expect(await settled()).toEqual(['next: stopped', 'asked: stopped', 'known: stopped'])
-  expect(rounds.figures).toEqual({ slow: 0, failed: 1 })
+  expect(rounds.stats).toEqual({ slow: 0, failed: 1 })
 })

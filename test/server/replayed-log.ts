@@ -11,11 +11,11 @@ import { Applier, type Outcome } from '../../src/server/apply.js'
 import { newTokens } from '../../src/server/auth-tokens.js'
 import { serverConfig } from '../../src/server/config.js'
 import { Membership } from '../../src/server/membership/membership.js'
-import { Figures } from '../../src/server/metrics/figures.js'
+import { MemberStats } from '../../src/server/metrics/member-stats.js'
 import { emptyState } from '../../src/server/recovery/recover.js'
-import { Wait } from '../../src/server/wait.js'
+import { RequestWait } from '../../src/server/wait.js'
 import type { Store } from '../../src/storage/mvcc/store.js'
-import { readLog } from '../../src/storage/wal/reader.js'
+import { readWal } from '../../src/storage/wal/reader.js'
 
 export interface ReplayedLog {
   /** Revisions at which requests of that name were applied, in order. */
@@ -30,20 +30,20 @@ export interface ReplayedLog {
 export async function replayedLog(walDir: string): Promise<ReplayedLog> {
   const platform = { clock: systemClock, random: systemRandom, files: systemFiles, log: silentLog }
   const options = { files: systemFiles, log: silentLog }
-  const { entries, metadata } = await readLog(walDir, { index: 0, term: 0 }, options)
+  const { entries, metadata } = await readWal(walDir, { index: 0, term: 0 }, options)
   const config = serverConfig({ dataDir: undefined })
   const tokens = await newTokens(config, platform)
   const state = emptyState(config, metadata.clusterId, { ...platform, tokens })
   const applier = new Applier(
     {
       ...state,
-      wait: new Wait<Outcome>(),
+      wait: new RequestWait<Outcome>(),
       applyConfChange: () => {},
       onConfChange: () => {},
       onGrown: () => {},
       removeCompacted: async () => {},
-      figures: new Figures(platform, config.heartbeatIntervalMs),
-      slow: { applyMs: Number.POSITIVE_INFINITY, onApplied: () => {} },
+      stats: new MemberStats(platform, config.heartbeatIntervalMs),
+      slow: { applyThresholdMs: Number.POSITIVE_INFINITY, onApplied: () => {} },
     },
     { index: 0, term: 0 },
     new Membership(metadata.clusterId),

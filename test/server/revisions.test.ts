@@ -7,7 +7,7 @@ import { parseJson } from '../../src/protocol/etcd/exact-json.js'
 import { methods } from '../../src/protocol/etcd/gen/schema.js'
 import type { Channel } from '../../src/protocol/grpc/client/channel.js'
 import { rpcPath } from '../../src/server/http/gateway-paths.js'
-import { decodeToJson, encodeJson } from '../../src/server/http/json.js'
+import { decodeToJson, encodeFromJson } from '../../src/server/http/json.js'
 import { type Embedded, startEmbedded } from '../support/embedded.js'
 import { openPlainChannel } from '../support/open-plain-channel.js'
 import { type ReplayedLog, replayedLog } from './replayed-log.js'
@@ -93,7 +93,7 @@ class Client {
     const method = rpcPath(`/v3/${path}`) ?? ''
     const { request = '', response = '' } = methods[method] ?? {}
     const metadata = this.token === undefined ? {} : { token: this.token }
-    const message = encodeJson(request, parseJson(body) ?? null)
+    const message = encodeFromJson(request, parseJson(body) ?? null)
     return decodeToJson(response, await channel.unary(method, message, { metadata }))
   }
 }
@@ -271,7 +271,7 @@ async function logIn(client: Client): Promise<void> {
 async function* answers(method: string, request: object): AsyncGenerator<Answer, void, void> {
   const stream = channel.stream(method)
   const types = methods[method]
-  const body = encodeJson(types?.request ?? '', parseJson(JSON.stringify(request)) ?? null)
+  const body = encodeFromJson(types?.request ?? '', parseJson(JSON.stringify(request)) ?? null)
   void stream.write(body)
   if (types?.kind === 'server_stream') stream.end()
   try {

@@ -36,7 +36,8 @@ const serve = (...flags: string[]) =>
 function expectOneLine(ended: { code: number; stdout: string; stderr: string }, error: RegExp) {
   expect(ended).toMatchObject({ code: 1, stdout: '' })
   expect(JSON.parse(ended.stderr)).toMatchObject({
-    ...{ level: 'fatal', msg: 'bootstrap failed' },
+    level: 'fatal',
+    msg: 'bootstrap failed',
     error: expect.stringMatching(error),
   })
 }

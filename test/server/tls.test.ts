@@ -7,7 +7,7 @@ import path from 'node:path'
 import { type ConnectionOptions, connect } from 'node:tls'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import type { ServerConfig } from '../../src/server/config.js'
-import { selfSigned } from '../../src/server/tls/self-signed.js'
+import { createSelfSigned } from '../../src/server/tls/self-signed.js'
 import { run } from '../cli/framework/run.js'
 import { type Embedded, startEmbedded } from '../support/embedded.js'
 import { describeWithEtcd, startRealEtcd } from '../support/real-etcd.js'
@@ -130,7 +130,7 @@ describe('--auto-tls', () => {
   test('the certificate is one that others can read, for every kind of host', () => {
     const hosts = ['localhost', '127.0.0.1', '::1', '2001:db8::7']
     const serial = Buffer.alloc(15, 7)
-    const { cert, key } = selfSigned(hosts, { nowMs: Date.UTC(2026, 0, 2), serial })
+    const { cert, key } = createSelfSigned(hosts, { nowMs: Date.UTC(2026, 0, 2), serial })
     const read = new X509Certificate(cert)
     expect(key).toMatch(/^-----BEGIN PRIVATE KEY-----/)
     expect(read.verify(read.publicKey)).toBe(true)
@@ -184,9 +184,11 @@ describe('settings that cannot work are refused before anything listens', () => 
     [
       'names and hosts of members at once',
       {
-        ...{ peerCertFile: files.certFile, peerKeyFile: files.keyFile },
-        ...{ peerTrustedCaFile: tlsFixture('ca.crt') },
-        ...{ peerCertAllowedCn: 'a,b', peerCertAllowedHostname: ['c'] },
+        peerCertFile: files.certFile,
+        peerKeyFile: files.keyFile,
+        peerTrustedCaFile: tlsFixture('ca.crt'),
+        peerCertAllowedCn: 'a,b',
+        peerCertAllowedHostname: ['c'],
       },
       'AllowedCNs and AllowedHostnames are mutually exclusive (cns=["a","b"], hostnames=["c"])',
     ],

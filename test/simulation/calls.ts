@@ -5,11 +5,11 @@ import type { ServerStream } from '../../src/protocol/grpc/server/server.js'
 import type { MethodTable } from '../../src/server/rpc/handlers.js'
 import { kvService } from '../../src/server/rpc/kv.js'
 import { leaseService } from '../../src/server/rpc/lease.js'
-import type { ServiceParts } from '../../src/server/rpc/parts.js'
-import { guarded } from '../../src/server/rpc/services.js'
+import type { ServiceDeps } from '../../src/server/rpc/service-deps.js'
+import { withGuards } from '../../src/server/rpc/services.js'
 import { watchService } from '../../src/server/rpc/watch.js'
 
-const services: Readonly<Record<string, (parts: ServiceParts) => MethodTable>> = {
+const services: Readonly<Record<string, (parts: ServiceDeps) => MethodTable>> = {
   KV: kvService,
   Lease: leaseService,
   Watch: watchService,
@@ -20,7 +20,7 @@ const never = new AbortController().signal
 
 /** `method` as in KV/Range. @throws what the handler throws */
 export async function callUnary(
-  service: ServiceParts,
+  service: ServiceDeps,
   method: string,
   request: Uint8Array,
 ): Promise<Buffer> {
@@ -42,7 +42,7 @@ export interface StreamCall {
 
 /** Resolves when the handler has ended. @throws what the handler throws */
 export async function callStream(
-  service: ServiceParts,
+  service: ServiceDeps,
   method: string,
   { request, isShort, signal, onMessage }: StreamCall,
 ): Promise<void> {
@@ -64,12 +64,12 @@ export async function callStream(
   await handler.handle(stream)
 }
 
-function find(service: ServiceParts, method: string) {
+function find(service: ServiceDeps, method: string) {
   const [name = ''] = method.split('/')
   const path = `/etcdserverpb.${method}`
   const found = services[name]?.(service).find(([each]) => each === path)
   assert(found !== undefined, `no method ${path}`)
-  return { path, handler: guarded(service, path, found[1]) }
+  return { path, handler: withGuards(service, path, found[1]) }
 }
 
 function aborted(signal: AbortSignal): Promise<void> {

@@ -12,7 +12,7 @@
 import assert from 'node:assert/strict'
 import { type Message, MessageType } from '../../src/protocol/etcd/gen/raft.js'
 import type { MemoryStorage } from '../../src/server/raft/storage.js'
-import type { ServiceParts } from '../../src/server/rpc/parts.js'
+import type { ServiceDeps } from '../../src/server/rpc/service-deps.js'
 import { crc32c } from '../../src/storage/crc32c.js'
 import type { Acknowledged } from './history.js'
 import type { Running, SimulatedMember } from './simulated-member.js'
@@ -89,7 +89,7 @@ export class Checks {
     }
   }
 
-  #checkHash(service: ServiceParts, { applied, id }: { applied: number; id: bigint }): void {
+  #checkHash(service: ServiceDeps, { applied, id }: { applied: number; id: bigint }): void {
     const own = stateText(service)
     const known = this.#hashes.get(applied)
     assert(known === undefined || known === own, `${id} at ${applied} has\n${own}, not\n${known}`)
@@ -118,7 +118,7 @@ export class Checks {
 const nothing = Buffer.alloc(0)
 
 /** Everything that must be equal wherever the same entries were applied. */
-function stateText({ store, membership, lessor, alarms }: ServiceParts): string {
+function stateText({ store, membership, lessor, alarms }: ServiceDeps): string {
   const { hash, compactRevision } = store.hashKv(0)
   const members = membership.list().map(({ id, name, isLearner, peerUrls }) => {
     return `${id} ${name} ${isLearner} ${peerUrls.join()}`
@@ -142,7 +142,7 @@ function checkMatching(one: MemoryStorage, other: MemoryStorage): void {
 }
 
 /** Every write that a client was told of and no compaction took is in the store, as it was told. */
-export function checkKept({ store }: ServiceParts, acknowledged: readonly Acknowledged[]): void {
+export function checkKept({ store }: ServiceDeps, acknowledged: readonly Acknowledged[]): void {
   const { compactRevision } = store.hashKv(0)
   for (const { key, value, revision } of acknowledged) {
     if (revision < compactRevision) continue

@@ -15,7 +15,7 @@ import {
   TxnRequest,
   TxnResponse,
 } from '../../src/protocol/etcd/gen/rpc.js'
-import type { ServiceParts } from '../../src/server/rpc/parts.js'
+import type { ServiceDeps } from '../../src/server/rpc/service-deps.js'
 import { callUnary } from './calls.js'
 import type { History } from './history.js'
 import { brief, type Ledger } from './ledger.js'
@@ -140,7 +140,7 @@ interface Told {
   revision: number
 }
 
-async function ask(service: ServiceParts, name: string, call: Call): Promise<Told> {
+async function ask(service: ServiceDeps, name: string, call: Call): Promise<Told> {
   const key = Buffer.from(name)
   if (call.kind === 'get') {
     const request = RangeRequest.encode(RangeRequest.fromPartial({ key })).finish()
@@ -179,7 +179,7 @@ function swapRequest(key: Buffer, call: Extract<Call, { kind: 'swap' }>): TxnReq
   })
 }
 
-const send = (service: ServiceParts, method: string, request: Uint8Array): Promise<Buffer> =>
+const send = (service: ServiceDeps, method: string, request: Uint8Array): Promise<Buffer> =>
   callUnary(service, `KV/${method}`, request)
 
 function revisionOf(header: ResponseHeader | undefined): number {

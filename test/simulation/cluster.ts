@@ -2,7 +2,7 @@
 // added to it.
 import { EtcdError } from '../../src/protocol/etcd/rpc-errors.js'
 import { RpcError } from '../../src/protocol/grpc/status.js'
-import type { ServiceParts } from '../../src/server/rpc/parts.js'
+import type { ServiceDeps } from '../../src/server/rpc/service-deps.js'
 import { SimulatedNetwork } from './network.js'
 import { SimulatedMember, type Surroundings } from './simulated-member.js'
 import type { VirtualTime } from './virtual-time.js'
@@ -80,7 +80,7 @@ export class Cluster {
   }
 
   /** Removes on the member asked, which may refuse. */
-  remove({ reconfigurer }: ServiceParts, id: bigint): void {
+  remove({ reconfigurer }: ServiceDeps, id: bigint): void {
     this.#leaving.add(id)
     const work = reconfigurer.remove(id).catch((error: unknown) => {
       if (error instanceof EtcdError && refusals.has(error.code)) this.#leaving.delete(id)
@@ -110,7 +110,7 @@ export class Cluster {
     for (const { running } of this.members) this.#startAdded(running?.service)
   }
 
-  #startAdded(service: ServiceParts | undefined): void {
+  #startAdded(service: ServiceDeps | undefined): void {
     if (service === undefined) return
     const { membership } = service
     for (const { id, peerUrls } of membership.list()) {

@@ -2,7 +2,7 @@
 // member can make that good again, so it must not start. Least of all must it take the record for
 // one that was never written, because it has answered for it.
 
-import { frameHead, frameHeadBytes } from '../../src/storage/wal/record.js'
+import { frameHeaderBytes, readFrameHeader } from '../../src/storage/wal/record.js'
 import { scanSegment } from '../../src/storage/wal/scan.js'
 import { parseSegmentName } from '../../src/storage/wal/segment.js'
 import type { FakeFiles } from '../support/fake-files.js'
@@ -29,10 +29,10 @@ export async function lastRecord(files: FakeFiles): Promise<Place | undefined> {
       start = offset
     })
     if (start === undefined) return undefined
-    const head = Buffer.alloc(frameHeadBytes)
+    const head = Buffer.alloc(frameHeaderBytes)
     await handle.read(head, start)
-    const { recordBytes } = frameHead(head, 0) ?? { recordBytes: 0 }
-    return { file, start, end: start + frameHeadBytes + recordBytes }
+    const { recordBytes } = readFrameHeader(head, 0) ?? { recordBytes: 0 }
+    return { file, start, end: start + frameHeaderBytes + recordBytes }
   } finally {
     await handle.close()
   }

@@ -250,7 +250,7 @@ function transfer(cluster: Cluster, random: RandomNumber): void {
   const members = service?.membership.list() ?? []
   const to = members[random(members.length)]?.id
   if (service === undefined || to === undefined) return
-  tolerate(service.handOver(to))
+  tolerate(service.transferLeadership(to))
 }
 
 /** Adds, removes or promotes somebody, on any member; what may not be is refused. */

@@ -2,7 +2,7 @@
 // must therefore say. A write names the revision at which it took effect, a read one at which the
 // store was as the answer has it, so that whoever watches from the next revision on misses nothing.
 import assert from 'node:assert/strict'
-import type { Recovered } from '../../src/server/recovery/recover.js'
+import type { RecoveredMember } from '../../src/server/recovery/recover.js'
 import { isWrite } from './history.js'
 import type { Answer, Call } from './linearizable.js'
 
@@ -21,7 +21,7 @@ export class Ledger {
   #revision = 1
 
   /** Learns from what the member applies. Members are compared with each other elsewhere. */
-  follow({ state }: Recovered): void {
+  follow({ state }: RecoveredMember): void {
     state.store.onChange((changes, revision) => {
       if (revision !== this.#revision + 1) return
       this.#revision = revision

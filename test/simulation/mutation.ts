@@ -1,5 +1,5 @@
 // mutation.ts: a way to break members on purpose, and the search for a seed at which it is noticed.
-import type { Recovered } from '../../src/server/recovery/recover.js'
+import type { RecoveredMember } from '../../src/server/recovery/recover.js'
 import type { Plot } from './plots.js'
 import { type SimulationResult, simulate } from './simulation.js'
 
@@ -10,7 +10,7 @@ export interface Mutation {
   /** What brings it to light sooner. */
   readonly plot?: Plot
   /** Wraps what a member recovered. */
-  bend?(recovered: Recovered): void
+  bend?(recovered: RecoveredMember): void
   /** Replaces what cannot be wrapped; the function returned puts it back. */
   install?(): () => void
 }

@@ -12,9 +12,9 @@ import { Applier } from '../../src/server/apply.js'
 import { Node } from '../../src/server/node.js'
 import { Log } from '../../src/server/raft/log.js'
 import { RawNode } from '../../src/server/raft/raw-node.js'
-import { Tracker } from '../../src/server/raft/tracker.js'
-import type { Recovered } from '../../src/server/recovery/recover.js'
-import type { Wal } from '../../src/storage/wal/writer.js'
+import { ProgressTracker } from '../../src/server/raft/tracker.js'
+import type { RecoveredMember } from '../../src/server/recovery/recover.js'
+import type { Wal } from '../../src/storage/wal/open.js'
 import { FakeFiles } from '../support/fake-files.js'
 import { erase } from './damage.js'
 import type { Mutation } from './mutation.js'
@@ -77,8 +77,8 @@ export const mutations: readonly Mutation[] = [
   {
     name: 'an entry is committed when one member has it',
     install: () =>
-      replace(Tracker.prototype, 'committed', () => {
-        return function (this: Tracker) {
+      replace(ProgressTracker.prototype, 'committed', () => {
+        return function (this: ProgressTracker) {
           return Math.max(...this.voters.map((id) => this.progress.get(id)?.match ?? 0))
         }
       }),
@@ -87,7 +87,7 @@ export const mutations: readonly Mutation[] = [
     name: 'an entry of an older term is committed by counting',
     plot: oldEntry,
     install: () =>
-      replace(Log.prototype, 'commitCounted', (original) => {
+      replace(Log.prototype, 'maybeCommit', (original) => {
         return function (this: Log, index) {
           return original.call(this, index, this.term(index) ?? 0)
         }
@@ -176,7 +176,7 @@ export const mutations: readonly Mutation[] = [
   ...serviceMutations,
 ]
 
-function bendWal(recovered: Recovered, save: (wal: Wal) => Wal['save']): void {
+function bendWal(recovered: RecoveredMember, save: (wal: Wal) => Wal['save']): void {
   const { wal } = recovered
   recovered.wal = wrapped(wal, { save: save(wal) })
 }
@@ -200,8 +200,8 @@ function countOld(type: MessageType): () => void {
 }
 
 function countVotesTwice(): () => void {
-  return replace(Tracker.prototype, 'recordVote', (original) => {
-    return function (this: Tracker, id, granted) {
+  return replace(ProgressTracker.prototype, 'recordVote', (original) => {
+    return function (this: ProgressTracker, id, granted) {
       const other = this.voters.find((each) => each !== id)
       if (granted && other !== undefined) original.call(this, other, true)
       return original.call(this, id, granted)

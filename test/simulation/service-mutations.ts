@@ -2,8 +2,8 @@
 
 import { LeaderLeases } from '../../src/server/leader-leases.js'
 import { Node } from '../../src/server/node.js'
-import type { Recovered } from '../../src/server/recovery/recover.js'
-import { Headers } from '../../src/server/rpc/header.js'
+import type { RecoveredMember } from '../../src/server/recovery/recover.js'
+import { ResponseHeaders } from '../../src/server/rpc/header.js'
 import { Lessor } from '../../src/storage/lease/lessor.js'
 import type { Store } from '../../src/storage/mvcc/store.js'
 import { WatchHub } from '../../src/storage/mvcc/watch-hub.js'
@@ -36,7 +36,7 @@ export const serviceMutations: readonly Mutation[] = [
     name: 'a leader that was replaced renews a lease by its own clock',
     isRare: true,
     install: () =>
-      replace(LeaderLeases.prototype, 'renewHere', (original) => {
+      replace(LeaderLeases.prototype, 'renewAsLeader', (original) => {
         return function (this: LeaderLeases, id) {
           return withoutAsking(() => original.call(this, id))
         }
@@ -65,7 +65,7 @@ export const serviceMutations: readonly Mutation[] = [
   },
   {
     name: 'no lease ever ends by itself',
-    install: () => replace(Lessor.prototype, 'expired', () => () => []),
+    install: () => replace(Lessor.prototype, 'takeExpired', () => () => []),
   },
   {
     name: 'a watcher that comes back misses a revision',
@@ -80,15 +80,15 @@ export const serviceMutations: readonly Mutation[] = [
   {
     name: 'a watcher is not told what a snapshot from the leader brought',
     isRare: true,
-    install: () => replace(WatchHub.prototype, 'storeRestored', () => () => {}),
+    install: () => replace(WatchHub.prototype, 'handleRestore', () => () => {}),
   },
   {
     name: 'an answer about a lease names the newest revision, not its own',
     isRare: true,
     bend: rememberStore,
     install: () =>
-      replace(Headers.prototype, 'message', (original) => {
-        return function (this: Headers, revision) {
+      replace(ResponseHeaders.prototype, 'message', (original) => {
+        return function (this: ResponseHeaders, revision) {
           const header = original.call(this, revision)
           return { ...header, revision: String(newestOf(header.member_id)) }
         }
@@ -98,8 +98,8 @@ export const serviceMutations: readonly Mutation[] = [
     name: 'an answer about keys names the newest revision, not its own',
     bend: rememberStore,
     install: () =>
-      replace(Headers.prototype, 'encoded', (original) => {
-        return function (this: Headers) {
+      replace(ResponseHeaders.prototype, 'encoded', (original) => {
+        return function (this: ResponseHeaders) {
           return original.call(this, newestOf(this.message(0).member_id))
         }
       }),
@@ -109,7 +109,7 @@ export const serviceMutations: readonly Mutation[] = [
 /** By the id of the member. */
 const stores = new Map<string, Store>()
 
-function rememberStore({ memberId, state }: Recovered): void {
+function rememberStore({ memberId, state }: RecoveredMember): void {
   stores.set(String(memberId), state.store)
 }
 

@@ -8,11 +8,15 @@ import type { Entry, HardState } from '../../src/protocol/etcd/gen/raft.js'
 import { newTokens } from '../../src/server/auth-tokens.js'
 import { type ServerConfig, serverConfig } from '../../src/server/config.js'
 import { Member } from '../../src/server/member.js'
-import type { Joined } from '../../src/server/membership/join.js'
+import type { JoinResult } from '../../src/server/membership/join.js'
 import { describeEntry, describeHardState } from '../../src/server/raft/describe.js'
 import type { MemoryStorage } from '../../src/server/raft/storage.js'
-import { emptyState, type Recovered, recoverMember } from '../../src/server/recovery/recover.js'
-import type { ServiceParts } from '../../src/server/rpc/parts.js'
+import {
+  emptyState,
+  type RecoveredMember,
+  recoverMember,
+} from '../../src/server/recovery/recover.js'
+import type { ServiceDeps } from '../../src/server/rpc/service-deps.js'
 import { openDataDir } from '../../src/storage/data-dir.js'
 import { CorruptionError } from '../../src/storage/errors.js'
 import { FakeFiles } from '../support/fake-files.js'
@@ -32,7 +36,7 @@ export interface Surroundings {
   /** A member that could not go on, for a reason that no fault of the simulation explains. */
   onFailure(member: SimulatedMember, error: Error): void
   /** Replaces parts of what a member recovers, to show that the checks find what is broken. */
-  bend(recovered: Recovered): void
+  bend(recovered: RecoveredMember): void
   /** Entries that members keep for those who lag; a small number makes for many snapshots. */
   snapshotCatchupEntries: number
   preVote: boolean
@@ -48,7 +52,7 @@ export interface Surroundings {
 export interface Running {
   readonly life: Life
   readonly member: Member
-  readonly service: ServiceParts
+  readonly service: ServiceDeps
   readonly log: MemoryStorage
   readonly snapshotIndex: number
   /** What the state contained from the start: a stopped checkpoint may be ahead of the snapshot. */
@@ -77,7 +81,7 @@ export class SimulatedMember {
   readonly counts = { rolls: 0, waitsForRoom: 0, repairs: 0 }
   readonly #around: Surroundings
   readonly #config: ServerConfig
-  readonly #joined: Joined | undefined
+  readonly #joined: JoinResult | undefined
   #life: Life | undefined
   #isStopping = false
 
@@ -85,7 +89,7 @@ export class SimulatedMember {
   constructor(
     place: { name: string; url: string; initialCluster: string },
     around: Surroundings,
-    joined?: Joined,
+    joined?: JoinResult,
   ) {
     this.name = place.name
     this.url = place.url
@@ -226,8 +230,8 @@ export class SimulatedMember {
     const running = this.#watched(life, recovered)
     const member = new Member(this.#config, recovered, platform, {
       newTransport: (handlers) => network.attach(recovered.memberId, life, handlers),
-      ask: { tls: refuseToDial },
-      askMembers: ({ id }) => network.askMembers({ id: recovered.memberId, life }, id),
+      peerRequestOptions: { tls: refuseToDial },
+      fetchMembers: ({ id }) => network.askMembers({ id: recovered.memberId, life }, id),
     })
     this.running = Object.assign(running, { member, service: member.service })
     member.failed.then((error) => this.#onError(life, error))
@@ -236,7 +240,7 @@ export class SimulatedMember {
   }
 
   /** Sees when a snapshot from a leader begins to take the place of the state. */
-  #watched(life: Life, recovered: Recovered): Omit<Running, 'member' | 'service'> {
+  #watched(life: Life, recovered: RecoveredMember): Omit<Running, 'member' | 'service'> {
     const { wal, log, snapshotIndex } = recovered
     const consistentIndex = recovered.consistent.index
     const running = { life, log, snapshotIndex, consistentIndex, installing: 0 }

@@ -13,9 +13,24 @@ const seeds = Array.from({ length: 15 }, (_, at) => at + 1)
 
 test(`clusters of ${seeds.length} seeds keep their promises, and do something`, async () => {
   const totals = {
-    ...{ applied: 0, leaders: 0, hashes: 0, answered: 0, snapshots: 0, lost: 0 },
-    ...{ granted: 0, renewed: 0, ended: 0, events: 0, resumed: 0, compacted: 0 },
-    ...{ plots: 0, rolls: 0, waitsForRoom: 0, givenBack: 0, lists: 0, pieces: 0 },
+    applied: 0,
+    leaders: 0,
+    hashes: 0,
+    answered: 0,
+    snapshots: 0,
+    lost: 0,
+    granted: 0,
+    renewed: 0,
+    ended: 0,
+    events: 0,
+    resumed: 0,
+    compacted: 0,
+    plots: 0,
+    rolls: 0,
+    waitsForRoom: 0,
+    givenBack: 0,
+    lists: 0,
+    pieces: 0,
   }
   for (const seed of seeds) {
     const { failure, figures } = await simulate(seed)

@@ -3,7 +3,7 @@
 // wrong for a while, then the faults stop, and the cluster has to get on and to agree.
 import assert from 'node:assert/strict'
 import { Log } from '../../src/server/raft/log.js'
-import type { Recovered } from '../../src/server/recovery/recover.js'
+import type { RecoveredMember } from '../../src/server/recovery/recover.js'
 import { crc32c } from '../../src/storage/crc32c.js'
 import { seededRandom } from '../support/fake-files.js'
 import { Checks, checkKept } from './checks.js'
@@ -27,7 +27,7 @@ export interface SimulationOptions {
   /** Begins with this, instead of with one that the seed chooses or with none. */
   plot?: Plot
   /** Replaces parts of what a member has recovered, to show that it would be noticed. */
-  bend?(recovered: Recovered): void
+  bend?(recovered: RecoveredMember): void
 }
 
 export interface SimulationResult {

@@ -10,7 +10,11 @@ import { expect, onTestFinished, test } from 'vitest'
 import { type Files, systemFiles } from '../../src/platform/files.js'
 import { type LogFields, silentLog } from '../../src/platform/log.js'
 import { type DataDir, openDataDir } from '../../src/storage/data-dir.js'
-import { type LockOwner, lockedByEtcd, thisProcess } from '../../src/storage/dir-lock.js'
+import {
+  currentProcessOwner,
+  findFileLockedByEtcd,
+  type LockOwner,
+} from '../../src/storage/dir-lock.js'
 import { DataDirError } from '../../src/storage/errors.js'
 import { FakeFiles, seededRandom } from '../support/fake-files.js'
 import { describeWithEtcd, startRealEtcd } from '../support/real-etcd.js'
@@ -227,7 +231,7 @@ test('on a real disk the modes are right and the lock names this process', async
 
 test('a process counts as alive until it has ended', async () => {
   const child = spawn(process.execPath, ['-e', 'setInterval(() => {}, 1000)'])
-  const own = await thisProcess(systemFiles)
+  const own = await currentProcessOwner(systemFiles)
   const identity = await identityOf(child.pid)
   expect(await own.isAlive(identity)).toBe(true)
   expect(await own.isAlive(identity.replace(/^(\d+) \d+/, '$1 1'))).toBe(false)
@@ -249,14 +253,14 @@ test('a killed process whose parent never asks for it counts as ended', async ()
   const pid = Number(String(line))
   const identity = await identityOf(pid)
   process.kill(pid, 'SIGKILL')
-  const own = await thisProcess(systemFiles)
+  const own = await currentProcessOwner(systemFiles)
   expect(await own.isAlive(identity)).toBe(false)
   expect(await identityOf(pid)).toBe(identity) // it is still listed
 })
 
 /** What the lock file of that process would say. */
 async function identityOf(pid: number | undefined): Promise<string> {
-  const own = await thisProcess(systemFiles)
+  const own = await currentProcessOwner(systemFiles)
   return own.identity.replace(/^\d+ \d+/, `${pid} ${await startOf(pid)}`)
 }
 
@@ -269,7 +273,9 @@ test('a file without a lock on it is free', async () => {
   const file = path.join(await temporaryDir(), 'free')
   await writeFile(file, '')
   await symlink(file, `${file}-link`)
-  expect(await lockedByEtcd([file, `${file}-link`, `${file}-missing`], systemFiles)).toBeUndefined()
+  expect(
+    await findFileLockedByEtcd([file, `${file}-link`, `${file}-missing`], systemFiles),
+  ).toBeUndefined()
 })
 
 describeWithEtcd('a real etcd', () => {

@@ -1,7 +1,7 @@
 // initial-cluster.test.ts: ids that real members have, and the texts about flags that do not fit.
 import { expect, test } from 'vitest'
 import {
-  type Bootstrap,
+  type BootstrapConfig,
   clusterId,
   initialMembers,
   memberId,
@@ -27,7 +27,7 @@ test('a member that joins later has another id than one that was there from the 
   expect(new Set(ids).size).toBe(3)
 })
 
-const bootstrap: Bootstrap = {
+const bootstrap: BootstrapConfig = {
   name: 'default',
   initialCluster: 'default=http://localhost:2380',
   initialClusterToken: token,
@@ -61,7 +61,7 @@ test('schemes are lower case and spaces around a URL do not count', () => {
 })
 
 // Recorded from etcdctl 3.4.23 snapshot restore; the one with a port of three colons from 3.7.1.
-const refused: [change: Partial<Bootstrap>, message: string][] = [
+const refused: [change: Partial<BootstrapConfig>, message: string][] = [
   [
     { initialAdvertisePeerUrls: 'http://127.0.0.2:2380' },
     '--initial-cluster has default=http://localhost:2380 but missing from --initial-advertise-peer-urls=http://127.0.0.2:2380 (resolved urls: "http://127.0.0.2:2380" != "http://localhost:2380")',

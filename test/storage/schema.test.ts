@@ -24,8 +24,8 @@ import {
   encodeRole,
   encodeUint64,
   encodeUser,
+  formatMemberHex,
   leaseKey,
-  memberHex,
   metaKey,
   parseMemberHex,
 } from '../../src/storage/schema.js'
@@ -45,7 +45,9 @@ test('revision keys read back and their order is that of the revisions', () => {
       expect(decodeRevision(key)).toEqual({ main, sub, tombstone })
       expect(decodeRevision(Buffer.concat([Buffer.alloc(3), key, key]), 3, 3 + key.length)).toEqual(
         {
-          ...{ main, sub, tombstone },
+          main,
+          sub,
+          tombstone,
         },
       )
       const order = main === otherMain ? sub - otherSub : main - otherMain
@@ -151,12 +153,17 @@ test('JSON that is no member does not decode', () => {
     expect(decodeMember(json)).toBeUndefined()
   }
   expect(decodeMember(' {"id" : 1 , "peerURLs" : null, "new":{"a":[true,null,1e3]}} ')).toEqual({
-    ...{ id: 1n, peerUrls: [], clientUrls: [], name: '', isLearner: false, promote: false },
+    id: 1n,
+    peerUrls: [],
+    clientUrls: [],
+    name: '',
+    isLearner: false,
+    promote: false,
   })
 })
 
 test('member ids are hexadecimal without leading zeros', () => {
-  expect(memberHex(0xb39767d7bb8680en)).toBe('b39767d7bb8680e')
+  expect(formatMemberHex(0xb39767d7bb8680en)).toBe('b39767d7bb8680e')
   expect(parseMemberHex('b39767d7bb8680e')).toBe(0xb39767d7bb8680en)
   for (const text of ['', '0b', 'B3', 'g', '1'.repeat(17)])
     expect(parseMemberHex(text)).toBeUndefined()
@@ -190,7 +197,9 @@ test('every item that a real etcd wrote is written the same here', async () => {
     },
     members(_, value) {
       const decoded = decodeMember(value.toString())
-      return decoded && [Buffer.from(memberHex(decoded.id)), Buffer.from(encodeMember(decoded))]
+      return (
+        decoded && [Buffer.from(formatMemberHex(decoded.id)), Buffer.from(encodeMember(decoded))]
+      )
     },
     members_removed: (key, value) => [key, value],
     meta(key, value) {

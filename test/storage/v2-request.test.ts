@@ -1,8 +1,8 @@
 // What etcd 3.4 writes into its log to publish a member, byte by byte, and what is another kind.
 import { describe, expect, test } from 'vitest'
 import { InternalRaftRequest } from '../../src/protocol/etcd/gen/raft_internal.js'
+import { applyV2Request } from '../../src/server/membership/member-attributes.js'
 import { Membership } from '../../src/server/membership/membership.js'
-import { applyV2Request } from '../../src/server/membership/published.js'
 import { decodeV2Request } from '../../src/storage/v2-request.js'
 
 /** A Request as etcd's encoder writes it: all scalars, also those that are zero. */

@@ -65,19 +65,19 @@ export class FakeBucket {
         await ask()
         return objects.get(name)?.subarray(from, to) ?? fail('ENOENT', name)
       },
-      write: (name, content, { isNew = false } = {}) =>
+      write: (name, content, { ifAbsent = false } = {}) =>
         change(() => {
-          if (isNew && objects.has(name)) fail('EEXIST', name)
+          if (ifAbsent && objects.has(name)) fail('EEXIST', name)
           objects.set(name, Buffer.from(content))
         }),
       upload: (name) => {
-        const target = { ...bucket, hasMark: async () => false }
-        return new Upload(target, { name, mark: '' }, async () => fail('EFBIG', name))
+        const target = { ...bucket, hasMarker: async () => false }
+        return new Upload(target, { name, marker: '' }, async () => fail('EFBIG', name))
       },
       async remove(names) {
         for (const name of names) await change(() => objects.delete(name))
       },
-      abandonUploads: ask,
+      abortUploads: ask,
     }
     return bucket
   }

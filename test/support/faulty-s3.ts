@@ -19,8 +19,10 @@ export interface FaultyS3 {
 }
 
 const codes: Readonly<Record<number, string>> = {
-  ...{ 400: 'ExpiredToken', 403: 'InvalidAccessKeyId' },
-  ...{ 503: 'SlowDown', 507: 'XMinioStorageFull' },
+  400: 'ExpiredToken',
+  403: 'InvalidAccessKeyId',
+  503: 'SlowDown',
+  507: 'XMinioStorageFull',
 }
 
 export async function startFaultyS3(target: string): Promise<FaultyS3> {

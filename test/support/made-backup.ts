@@ -3,11 +3,11 @@
 
 import { openEnd } from '../../src/connection/key-range.js'
 import { readChain } from '../../src/data/backup/chain.js'
-import { positionOf } from '../../src/data/backup/cluster.js'
+import { ChainWriter } from '../../src/data/backup/chain-writer.js'
+import { fetchClusterPosition } from '../../src/data/backup/cluster-queries.js'
 import { folderStore } from '../../src/data/backup/store.js'
 import { takeSnapshot } from '../../src/data/backup/take-snapshot.js'
-import { ChainWriter } from '../../src/data/backup/writer.js'
-import { clusterSource } from '../../src/data/keyspace/cluster.js'
+import { createClusterSource } from '../../src/data/keyspace/cluster-source.js'
 import { systemClock } from '../../src/platform/clock.js'
 import { systemFiles } from '../../src/platform/files.js'
 import { open } from '../data/keyspace/stores.js'
@@ -31,23 +31,32 @@ export async function madeBackup(folder: string, endpoint: string): Promise<Made
   const snapshot = await takeSnapshot(file, { store, connection, signal, wall: () => now })
   const { revision: after } = snapshot
   const followed = { connection, clock: systemClock }
-  const { cluster, slack } = await positionOf(followed, { revision: after, known: undefined })
+  const { cluster, appliedIndexOffset } = await fetchClusterPosition(followed, {
+    revision: after,
+    recorded: undefined,
+  })
   return {
     async follow(timeOf) {
       const parts = { connection, clock: systemClock, call }
-      const source = clusterSource(parts, { name: endpoint })
+      const source = createClusterSource(parts, { name: endpoint })
       now = timeOf(after)
-      await writer.begin({ history: 'made up', cluster, slack, after, snapshot })
-      await writer.heard({ time: now, revision: after, compacted })
+      await writer.startSegment({
+        history: 'made up',
+        cluster,
+        appliedIndexOffset,
+        after,
+        snapshot,
+      })
+      await writer.appendSample({ time: now, revision: after, compacted })
       const all = { key: openEnd, range_end: openEnd }
       for await (const changes of source.changes(all)) {
         for (const change of changes.filter(({ revision }) => revision > after)) {
           const time = timeOf(change.revision)
           // The second before, nothing had happened yet.
-          await writer.heard({ time: time - 1000, revision: change.revision - 1, compacted })
+          await writer.appendSample({ time: time - 1000, revision: change.revision - 1, compacted })
           now = time
-          await writer.append([change], { isWhole: true })
-          await writer.heard({ time, revision: change.revision, compacted })
+          await writer.append([change], { isComplete: true })
+          await writer.appendSample({ time, revision: change.revision, compacted })
         }
       }
       await writer.close()

@@ -2,7 +2,7 @@
 // is 1 KiB, and what it has not read keeps the window closed: the server has to hold the rest.
 import { type ClientHttp2Session, connect } from 'node:http2'
 import type { ClientStream } from '../../src/protocol/grpc/client/channel.js'
-import { FrameReader, frame } from '../../src/protocol/grpc/frame.js'
+import { frameMessage, MessageReader } from '../../src/protocol/grpc/message-framing.js'
 
 const windowBytes = 1024
 
@@ -20,14 +20,14 @@ export class NarrowClient {
     stream.on('error', () => {}) // told by the iteration
     return {
       async write(message) {
-        stream.write(frame(message))
+        stream.write(frameMessage(message))
       },
       end: () => void stream.end(),
       cancel: () => stream.close(),
-      giveUp: () => stream.close(),
+      abandon: () => stream.close(),
       async *[Symbol.asyncIterator]() {
         const messages: Buffer[] = []
-        const reader = new FrameReader({ maxBytes: 2 ** 31 - 1, side: 'client' }, (message) =>
+        const reader = new MessageReader({ maxBytes: 2 ** 31 - 1, side: 'client' }, (message) =>
           messages.push(message),
         )
         for await (const piece of stream) {

@@ -38,10 +38,15 @@ export async function ownMembers(count: number): Promise<OwnMembers> {
     async start(at, config = {}) {
       const own = peerUrls.slice(at, at + 1)
       const given = serverConfig({
-        ...{ name: `m${at}`, dataDir: dirOf(at), initialCluster, unsafeNoFsync: true },
-        ...{ listenPeerUrls: own, initialAdvertisePeerUrls: own },
-        ...{ listenClientUrls: urls.slice(count + at, count + at + 1) },
-        ...{ heartbeatIntervalMs: 50, electionTimeoutMs: 500 },
+        name: `m${at}`,
+        dataDir: dirOf(at),
+        initialCluster,
+        unsafeNoFsync: true,
+        listenPeerUrls: own,
+        initialAdvertisePeerUrls: own,
+        listenClientUrls: urls.slice(count + at, count + at + 1),
+        heartbeatIntervalMs: 50,
+        electionTimeoutMs: 500,
         ...config,
       })
       const server = await startServer(given, machine)

@@ -1,6 +1,6 @@
 // page-server.ts: `tsctl ui` for a test, and the questions of its page without a browser.
 
-import type { Questions } from '../../src/cli/ui/model/protocol.js'
+import type { Methods } from '../../src/cli/ui/model/protocol.js'
 import { tsctl } from '../conformance/tools.js'
 
 export interface PageServer {
@@ -8,12 +8,12 @@ export interface PageServer {
   readonly address: string
   readonly origin: string
   readonly token: string
-  ask<Q extends keyof Questions>(
+  ask<Q extends keyof Methods>(
     name: Q,
-    asked: Questions[Q]['ask'],
+    asked: Methods[Q]['params'],
     /** Another context or backup than the one it was started for. */
     source?: string,
-  ): Promise<Questions[Q]['answer']>
+  ): Promise<Methods[Q]['result']>
   [Symbol.asyncDispose](): Promise<void>
 }
 
@@ -26,7 +26,9 @@ export async function startPageServer(
   const [address = ''] = running.stdout().split('\n')
   const [origin = '', token = ''] = address.split('/#token=')
   return {
-    ...{ address, origin, token },
+    address,
+    origin,
+    token,
     async ask(name, asked, source) {
       const headers = { 'x-tsctl-token': token, 'content-type': 'application/json' }
       const request = { method: 'POST', headers, body: JSON.stringify(asked) }

@@ -129,8 +129,10 @@ const minioArgs = (dir: string, ports: readonly number[]): string[] => [
 ]
 
 const minioEnv = {
-  ...{ MINIO_ROOT_USER: keys.accessKey, MINIO_ROOT_PASSWORD: keys.secretKey },
-  ...{ MINIO_BROWSER: 'off', MINIO_UPDATE: 'off' },
+  MINIO_ROOT_USER: keys.accessKey,
+  MINIO_ROOT_PASSWORD: keys.secretKey,
+  MINIO_BROWSER: 'off',
+  MINIO_UPDATE: 'off',
 }
 
 /** With `mc`, its own client: no call of S3 makes users. */

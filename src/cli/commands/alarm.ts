@@ -1,13 +1,13 @@
 // alarm list, alarm disarm: what the members raised an alarm about, and the end of it.
 import type { AlarmMember, AlarmRequest } from '../../protocol/etcd/gen/rpc.js'
-import { defineGroup, subcommand, UsageError } from '../framework/context.js'
+import { defineGroup, subcommand, UsageError } from '../framework/command.js'
 
-const get: AlarmRequest['action'] = 0
-const deactivate: AlarmRequest['action'] = 2
+const getAction: AlarmRequest['action'] = 0
+const deactivateAction: AlarmRequest['action'] = 2
 
-function noArguments(word: string) {
+function noArguments(commandName: string) {
   return (_flags: unknown, args: readonly string[]): undefined => {
-    if (args.length > 0) throw new UsageError(`alarm ${word} command accepts no arguments`)
+    if (args.length > 0) throw new UsageError(`alarm ${commandName} command accepts no arguments`)
   }
 }
 
@@ -19,7 +19,7 @@ export const alarmCommand = defineGroup({
       const { maintenance } = await ctx.connect()
       await ctx.print({
         kind: 'alarm',
-        response: await maintenance.alarm({ action: get }, budget()),
+        response: await maintenance.alarm({ action: getAction }, budget()),
       })
     },
   }),
@@ -29,11 +29,14 @@ export const alarmCommand = defineGroup({
     async run(ctx) {
       const budget = ctx.commandBudget()
       const { maintenance } = await ctx.connect()
-      const { alarms } = await maintenance.alarm({ action: get }, budget())
+      const { alarms } = await maintenance.alarm({ action: getAction }, budget())
       const disarmed: AlarmMember[] = []
       for (const { memberID, alarm } of alarms) {
-        const answer = await maintenance.alarm({ action: deactivate, memberID, alarm }, budget())
-        disarmed.push(...answer.alarms)
+        const result = await maintenance.alarm(
+          { action: deactivateAction, memberID, alarm },
+          budget(),
+        )
+        disarmed.push(...result.alarms)
       }
       const response = { header: undefined, alarms: disarmed }
       await ctx.print({ kind: 'alarm', response, isDisarmed: true })

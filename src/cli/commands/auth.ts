@@ -3,20 +3,20 @@
 import type { CallOptions } from '../../connection/calls.js'
 import type { Connection } from '../../connection/connect.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
-import { defineGroup, subcommand, UsageError } from '../framework/context.js'
-import { refuseMix } from '../framework/one-cluster.js'
+import { defineGroup, subcommand, UsageError } from '../framework/command.js'
+import { requireSingleCluster } from '../framework/single-cluster.js'
 import { canICommand } from './auth/can-i.js'
 import { whoCanCommand } from './auth/who-can.js'
 
-function noArguments(word: string) {
+function noArguments(commandName: string) {
   return (_flags: unknown, args: readonly string[]): undefined => {
     if (args.length === 0) return
-    throw new UsageError(`auth ${word} command does not accept any arguments`)
+    throw new UsageError(`auth ${commandName} command does not accept any arguments`)
   }
 }
 
 /** The role may be there although the user does not have it; etcdctl gives up then. */
-async function giveRootRole(auth: Connection['auth'], budget: () => CallOptions): Promise<void> {
+async function grantRootRole(auth: Connection['auth'], budget: () => CallOptions): Promise<void> {
   await succeeds('roleAlreadyExist', () => auth.roleAdd({ name: 'root' }, budget()))
   await auth.userGrantRole({ user: 'root', role: 'root' }, budget())
 }
@@ -40,7 +40,7 @@ export const authCommand = defineGroup({
   disable: subcommand('Allows requests without a user', {
     options: noArguments('disable'),
     async run(ctx) {
-      await refuseMix(ctx)
+      await requireSingleCluster(ctx)
       const budget = ctx.commandBudget()
       const { auth } = await ctx.connect()
       await auth.authDisable(budget())
@@ -51,12 +51,12 @@ export const authCommand = defineGroup({
     options: noArguments('enable'),
     /** A root user without the root role gets it: nobody could disable authentication again. */
     async run(ctx) {
-      await refuseMix(ctx)
+      await requireSingleCluster(ctx)
       const budget = ctx.commandBudget()
       const { auth } = await ctx.connect()
       const isEnabled = await succeeds('rootRoleNotExist', () => auth.authEnable(budget()))
       if (!isEnabled) {
-        await giveRootRole(auth, budget)
+        await grantRootRole(auth, budget)
         await auth.authEnable(budget())
       }
       await ctx.write('Authentication Enabled\n')

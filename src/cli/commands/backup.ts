@@ -3,37 +3,37 @@
 
 import { pause } from '../../connection/retry.js'
 import { readChain } from '../../data/backup/chain.js'
-import { proofIn } from '../../data/backup/proof.js'
-import { prunable } from '../../data/backup/prune.js'
-import { compareLive, verifyBackup } from '../../data/backup/verify.js'
+import { prunableFiles } from '../../data/backup/prune.js'
+import { readVerification } from '../../data/backup/verification-record.js'
+import { compareWithCluster, verifyBackup } from '../../data/backup/verify.js'
 import {
   type CommandContext,
   CommandError,
   defineGroup,
   subcommand,
   UsageError,
-} from '../framework/context.js'
+} from '../framework/command.js'
+import { parseLongDurationMs } from '../framework/flag-values.js'
 import { startProgressLine } from '../framework/progress-line.js'
-import { longDurationMs } from '../framework/values.js'
 import { humanSize } from '../output/numbers.js'
-import { folderIn, storeOf } from './backup/folder.js'
+import { openBackupStore, requireFolderArg } from './backup/folder.js'
 import { followCommand } from './backup/follow.js'
 import { statusCommand } from './backup/status.js'
 
-const lookMs = 200
+const pollIntervalMs = 200
 
 async function compare(
   ctx: CommandContext,
-  parts: Omit<Parameters<typeof compareLive>[0], 'connection'>,
+  deps: Omit<Parameters<typeof compareWithCluster>[0], 'connection'>,
 ): Promise<void> {
-  const found = await compareLive({ ...parts, connection: await ctx.connect() })
-  const { revision } = found
-  if (found.kind === 'same') {
+  const comparison = await compareWithCluster({ ...deps, connection: await ctx.connect() })
+  const { revision } = comparison
+  if (comparison.kind === 'same') {
     return ctx.write(`the cluster has the same hash at revision ${revision}\n`)
   }
-  if (found.kind === 'different') throw new CommandError(found.problem, { exitCode: 1 })
-  const reach = `the backup ends at revision ${found.last}, the cluster is at ${revision}`
-  throw new CommandError(`${reach}: does \`backup follow\` run?`, { exitCode: 1 })
+  if (comparison.kind === 'different') throw new CommandError(comparison.problem, { exitCode: 1 })
+  const lagText = `the backup ends at revision ${comparison.last}, the cluster is at ${revision}`
+  throw new CommandError(`${lagText}: does \`backup follow\` run?`, { exitCode: 1 })
 }
 
 export const backupCommand = defineGroup({
@@ -46,64 +46,70 @@ export const backupCommand = defineGroup({
     command: statusCommand,
   },
   verify: subcommand('Checks that a backup can be read and matches the cluster', {
-    words: (command) =>
+    declareArgs: (command) =>
       command
         .argument('<folder>')
         .option('--live', 'also compare it with the hash of the running cluster', false),
-    options: ({ live }, args) => ({ folder: folderIn(args, 'verify'), isLive: live }),
+    options: ({ live }, args) => ({ folder: requireFolderArg(args, 'verify'), isLive: live }),
     /**
      * Reads all of a backup and makes each of its snapshots again from the one before. With --live
      * it is compared with the running cluster, too.
      */
     async run(ctx, options) {
       const { folder, isLive } = options
-      const store = await storeOf(ctx, folder)
+      const store = await openBackupStore(ctx, folder)
       const { clock, files } = ctx
       let step = folder
-      const line = await startProgressLine(ctx, () => `Verifying ${step}`)
-      const tell = (next: string): void => {
+      const progress = await startProgressLine(ctx, () => `Verifying ${step}`)
+      const onStep = (next: string): void => {
         step = next
       }
       const { snapshotCount, comparedCount, problems } = await verifyBackup({
-        ...{ store, files, tell },
-      }).finally(() => line.stop())
+        store,
+        files,
+        onStep,
+      }).finally(() => progress.stop())
       for (const problem of problems) await ctx.write(`${problem}\n`)
-      const again = `${comparedCount} made again from the changes`
+      const rebuiltText = `${comparedCount} made again from the changes`
       const snapshots = `${snapshotCount} snapshot${snapshotCount === 1 ? '' : 's'}`
-      await ctx.write(`${snapshots}, ${again}, ${problems.length} problems\n`)
-      if (isLive) await compare(ctx, { store, wall: clock.wall, pause: () => pause(ctx, lookMs) })
+      await ctx.write(`${snapshots}, ${rebuiltText}, ${problems.length} problems\n`)
+      if (isLive)
+        await compare(ctx, { store, wall: clock.wall, pause: () => pause(ctx, pollIntervalMs) })
       if (problems.length === 0) return
       throw new CommandError(`${problems.length} problems found in ${folder}`, { exitCode: 1 })
     },
   }),
   prune: subcommand('Removes the oldest part of a backup', {
-    words: (command) =>
+    declareArgs: (command) =>
       command
         .argument('<folder>')
-        .option('--keep-for <duration>', 'how much history to keep: 14d, 12h', longDurationMs)
+        .option('--keep-for <duration>', 'how much history to keep: 14d, 12h', parseLongDurationMs)
         .option('--dry-run', 'only print what would be removed', false),
     options(flags, args) {
-      const folder = folderIn(args, 'prune')
-      const { keepFor: keepMs, dryRun: isDry } = flags
+      const folder = requireFolderArg(args, 'prune')
+      const { keepFor: keepMs, dryRun: isDryRun } = flags
       if (keepMs === undefined) throw new UsageError('say how much history to keep: --keep-for 14d')
       if (keepMs < 0) throw new UsageError('--keep-for cannot be negative')
-      return { folder, keepMs, isDry }
+      return { folder, keepMs, isDry: isDryRun }
     },
     /** Removes whole snapshots with the changes up to the next one. */
     async run(ctx, options) {
-      const { folder, keepMs, isDry } = options
-      const store = await storeOf(ctx, folder)
+      const { folder, keepMs, isDry: isDryRun } = options
+      const store = await openBackupStore(ctx, folder)
       const chain = await readChain(store)
       const time = ctx.clock.wall() - keepMs
-      const old = prunable(chain, { time, proof: await proofIn(store) })
+      const expiredFiles = prunableFiles(chain, {
+        time,
+        verification: await readVerification(store),
+      })
       // The oldest first: whatever ends this, the rest is a backup.
-      for (const { name, size } of old) {
+      for (const { name, size } of expiredFiles) {
         await ctx.write(`${name} ${humanSize(size)}\n`)
-        if (!isDry) await store.remove(name)
+        if (!isDryRun) await store.remove(name)
       }
-      const size = humanSize(old.reduce((sum, file) => sum + file.size, 0))
-      const done = isDry ? 'would be removed' : 'removed'
-      await ctx.write(`${old.length} files ${done}, ${size}\n`)
+      const size = humanSize(expiredFiles.reduce((sum, file) => sum + file.size, 0))
+      const outcome = isDryRun ? 'would be removed' : 'removed'
+      await ctx.write(`${expiredFiles.length} files ${outcome}, ${size}\n`)
     },
   }),
 })

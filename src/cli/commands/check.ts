@@ -1,11 +1,11 @@
 // check perf, check datascale: puts a cluster under load and judges how it does.
-import { defineGroup, subcommand, UsageError } from '../framework/context.js'
-import type { Declaration, FlagsOf } from '../framework/parse.js'
+import { defineGroup, subcommand, UsageError } from '../framework/command.js'
+import type { ArgsDeclaration, FlagsOf } from '../framework/parse.js'
 import { type DatascaleOptions, runDatascale } from './check/datascale.js'
-import type { CheckGround } from './check/ground.js'
 import { type PerfOptions, runPerf } from './check/perf.js'
+import type { CheckOptions } from './check/setup.js'
 
-export type CheckFlags = FlagsOf<ReturnType<typeof words>>
+export type CheckFlags = FlagsOf<ReturnType<typeof declareCheckFlags>>
 
 type LoadName = 'small' | 'medium' | 'large' | 'huge'
 
@@ -20,7 +20,7 @@ const loadNames: ReadonlyMap<string, LoadName> = new Map([
   ['xLarge', 'huge'],
 ])
 
-type Loads<Options> = Readonly<Record<LoadName, Omit<Options, keyof CheckGround>>>
+type Loads<Options> = Readonly<Record<LoadName, Omit<Options, keyof CheckOptions>>>
 
 const perfLoads: Loads<PerfOptions> = {
   small: { perSecond: 150, clients: 50, durationMs: 60_000 },
@@ -36,7 +36,7 @@ const datascaleLoads: Loads<DatascaleOptions> = {
   huge: { keyCount: 3_000_000, clients: 1000 },
 }
 
-const words = (prefix: string) => (command: Declaration) =>
+const declareCheckFlags = (prefix: string) => (command: ArgsDeclaration) =>
   command
     .option('--load <string>', 's(mall), m(edium), l(arge) or xl (xLarge)', 's')
     .option('--prefix <string>', 'prefix of the keys that the check writes', prefix)
@@ -44,30 +44,30 @@ const words = (prefix: string) => (command: Declaration) =>
     .option('--auto-defrag', 'defragment the endpoints afterwards', false)
 
 /** Which of the loads is meant; further words are let pass, as etcdctl does. */
-function loadOf<L>(loads: Readonly<Record<LoadName, L>>, text: string): L {
+function selectLoad<L>(loads: Readonly<Record<LoadName, L>>, text: string): L {
   const name = loadNames.get(text)
   if (name === undefined) throw new UsageError(`unknown load option ${text}`, 4)
   return loads[name]
 }
 
-export function perfOptions({ load, ...ground }: CheckFlags): PerfOptions {
-  return { ...loadOf(perfLoads, load), ...ground }
+export function perfOptions({ load, ...checkOptions }: CheckFlags): PerfOptions {
+  return { ...selectLoad(perfLoads, load), ...checkOptions }
 }
 
-export function datascaleOptions({ load, ...ground }: CheckFlags): DatascaleOptions {
-  return { ...loadOf(datascaleLoads, load), ...ground }
+export function datascaleOptions({ load, ...checkOptions }: CheckFlags): DatascaleOptions {
+  return { ...selectLoad(datascaleLoads, load), ...checkOptions }
 }
 
 export const checkCommand = defineGroup({
   datascale: subcommand('Checks how much memory the server needs for a number of keys', {
-    words: words('/etcdctl-check-datascale/'),
+    declareArgs: declareCheckFlags('/etcdctl-check-datascale/'),
     options: datascaleOptions,
     run: runDatascale,
   }),
   perf: subcommand(
     'Checks how many writes per second the cluster can do, and how fast it answers',
     {
-      words: words('/etcdctl-check-perf/'),
+      declareArgs: declareCheckFlags('/etcdctl-check-perf/'),
       options: perfOptions,
       run: runPerf,
     },

@@ -1,9 +1,9 @@
 // compaction <revision>: forgets what keys were before a revision.
 
 import type { KvClient } from '../../connection/codecs.js'
-import { bytes, type CommandContext, defineCommand, UsageError } from '../framework/context.js'
-import { refuseMix } from '../framework/one-cluster.js'
-import { decimal, int64, ValueError } from '../framework/values.js'
+import { argToBytes, type CommandContext, defineCommand, UsageError } from '../framework/command.js'
+import { parseDecimalInt64, parseInt64, ValueError } from '../framework/flag-values.js'
+import { requireSingleCluster } from '../framework/single-cluster.js'
 
 export interface CompactionOptions {
   revision: bigint
@@ -13,16 +13,16 @@ export interface CompactionOptions {
 }
 
 export const compactionCommand = defineCommand({
-  words: (command) =>
+  declareArgs: (command) =>
     command
       .argument('[revision]')
       .option('--physical', 'wait until the space of old revisions is free', false)
-      .option('--keep <revisions>', 'keep this many revisions before the newest one', int64),
+      .option('--keep <revisions>', 'keep this many revisions before the newest one', parseInt64),
   options: compactionOptions,
-  async run(ctx, { revision: asked, keep, physical }) {
-    await refuseMix(ctx)
+  async run(ctx, { revision: requestedRevision, keep, physical }) {
+    await requireSingleCluster(ctx)
     const { kv } = await ctx.connect()
-    const revision = keep === undefined ? asked : await kept(ctx, kv, keep)
+    const revision = keep === undefined ? requestedRevision : await revisionForKeep(ctx, kv, keep)
     if (revision === undefined) return
     await kv.compact({ revision: String(revision), physical }, ctx.commandBudget()())
     await ctx.write(`compacted revision ${revision}\n`)
@@ -43,7 +43,7 @@ export function compactionOptions(
     throw new UsageError('compaction command needs 1 argument')
   }
   try {
-    return { revision: decimal(text), physical }
+    return { revision: parseDecimalInt64(text), physical }
   } catch (error) {
     if (!(error instanceof ValueError)) throw error
     throw new UsageError(error.message, 1)
@@ -51,14 +51,21 @@ export function compactionOptions(
 }
 
 /** The revision to compact, after saying so; undefined when there is nothing to do. */
-async function kept(ctx: CommandContext, kv: KvClient, keep: bigint): Promise<bigint | undefined> {
-  const { header } = await kv.range({ key: bytes('\0'), count_only: true }, ctx.commandBudget()())
-  const newest = BigInt(header?.revision ?? '0')
-  const revision = newest - keep
+async function revisionForKeep(
+  ctx: CommandContext,
+  kv: KvClient,
+  keep: bigint,
+): Promise<bigint | undefined> {
+  const { header } = await kv.range(
+    { key: argToBytes('\0'), count_only: true },
+    ctx.commandBudget()(),
+  )
+  const currentRevision = BigInt(header?.revision ?? '0')
+  const revision = currentRevision - keep
   if (revision > 0n) {
-    ctx.warn(`the newest revision is ${newest}; history before ${revision} will be gone\n`)
+    ctx.warn(`the newest revision is ${currentRevision}; history before ${revision} will be gone\n`)
     return revision
   }
-  ctx.warn(`nothing to compact: there are only ${newest} revisions\n`)
+  ctx.warn(`nothing to compact: there are only ${currentRevision} revisions\n`)
   return undefined
 }

@@ -1,27 +1,28 @@
 // completion bash|zsh|fish|powershell: a script for the shell. While a person types, it asks what
 // there is to offer: completion offers -- get --context prod '/ap*'
-import { shellNames } from '../framework/completion-offers.js'
+
+import { defineCommand, goQuote } from '../framework/command.js'
+import { shellNames } from '../framework/completion-candidates.js'
 import { bash, fish, powershell, zsh } from '../framework/completion-scripts.js'
-import { defineCommand, goQuote } from '../framework/context.js'
-import type { Entry } from '../framework/find.js'
 import { ParseError } from '../framework/parse.js'
+import type { CommandEntry } from '../framework/resolve-command.js'
 
 const scripts = { bash, zsh, fish, powershell }
 
-export const completionCommand = (table: readonly Entry[]) =>
+export const completionCommand = (table: readonly CommandEntry[]) =>
   defineCommand({
-    words: (command) => command.argument('<bash|zsh|fish|powershell>'),
+    declareArgs: (command) => command.argument('<bash|zsh|fish|powershell>'),
     options(_flags: unknown, args, { program }) {
-      const [word = '', ...words] = args
-      if (word === 'offers' && words.length > 0) return { words }
+      const [firstArg = '', ...typedArgs] = args
+      if (firstArg === 'offers' && typedArgs.length > 0) return { words: typedArgs }
       if (args.length !== 1) throw new ParseError(`accepts 1 arg(s), received ${args.length}`)
-      const shell = shellNames.find((name) => name === word)
+      const shell = shellNames.find((name) => name === firstArg)
       if (shell !== undefined) return { shell }
-      throw new ParseError(`invalid argument ${goQuote(word)} for "${program} completion"`)
+      throw new ParseError(`invalid argument ${goQuote(firstArg)} for "${program} completion"`)
     },
     async run(ctx, options) {
       if ('shell' in options) return ctx.write(scripts[options.shell](ctx.program))
-      const { printOffers } = await import('./completion/typed.js')
-      return printOffers(ctx, table, options.words)
+      const { printCandidates } = await import('./completion/candidates.js')
+      return printCandidates(ctx, table, options.words)
     },
   })

@@ -1,34 +1,38 @@
 // context set|use|list|show|remove|import: clusters by name, see command-line/contexts/.
 import path from 'node:path'
-import { bucketPlace } from '../../data/s3/place.js'
-import { type CommandContext, defineGroup, subcommand, UsageError } from '../framework/context.js'
-import { changeContexts, type Fields } from '../framework/contexts/edit.js'
+import { parseS3Location } from '../../data/s3/location.js'
+import { type CommandContext, defineGroup, subcommand, UsageError } from '../framework/command.js'
+import { type ContextFields, updateContextsFile } from '../framework/contexts/edit.js'
 import { type Contexts, readContexts } from '../framework/contexts/file.js'
-import { contextsFile } from '../framework/contexts/location.js'
-import { type Setting, variableOf } from '../framework/global-flags.js'
-import type { Declaration } from '../framework/parse.js'
-import { printedCommand } from '../framework/printed-command.js'
-import { shownValue } from '../framework/settings.js'
+import { locateContextsFile } from '../framework/contexts/location.js'
+import { envVariableName, type Setting } from '../framework/global-flags.js'
+import type { ArgsDeclaration } from '../framework/parse.js'
+import { formatMaskedValue } from '../framework/settings.js'
+import { formatSuggestedCommand } from '../framework/suggested-command.js'
 import type { Column } from '../output/column.js'
-import { flagFields, variableFields } from './context/fields.js'
+import { fieldsFromEnv, fieldsFromFlags } from './context/fields.js'
 import { kubeadmFields, kubeadmFolder } from './context/kubeadm.js'
 
-interface OwnFlags {
+interface ContextFlags {
   readOnly: boolean | undefined
   protect: readonly string[] | undefined
   passwordCommand: string | undefined
   backup: string | undefined
 }
 
-const prefixes = (word: string, before: unknown): readonly string[] => [
-  ...(Array.isArray(before) ? before : []),
-  ...word.split(',').filter((prefix) => prefix !== ''),
+const appendPrefixes = (arg: string, previous: unknown): readonly string[] => [
+  ...(Array.isArray(previous) ? previous : []),
+  ...arg.split(',').filter((prefix) => prefix !== ''),
 ]
 
-const ownWords = <Flags>(command: Declaration<Flags>) =>
+const declareContextFlags = <Flags>(command: ArgsDeclaration<Flags>) =>
   command
     .option('--read-only', 'refuse every write to this cluster')
-    .option('--protect <prefix>', 'refuse deletions below this prefix; repeat for more', prefixes)
+    .option(
+      '--protect <prefix>',
+      'refuse deletions below this prefix; repeat for more',
+      appendPrefixes,
+    )
     .option('--password-command <command>', 'command that prints the password of the user')
     .option('--backup <folder>', 'backup that follows this cluster: --from @20m reads it')
 
@@ -40,49 +44,59 @@ type StoredContextFields = {
   readonly backup?: string | undefined
 }
 
-function ownFields({ readOnly, protect, passwordCommand, backup }: OwnFlags): StoredContextFields {
+function toStoredFields({
+  readOnly,
+  protect,
+  passwordCommand,
+  backup,
+}: ContextFlags): StoredContextFields {
   return {
     ...(readOnly !== undefined && { readOnly: readOnly ? 'true' : undefined }),
     ...(protect !== undefined && { protect: protect.length > 0 ? protect : undefined }),
     ...(passwordCommand !== undefined && { passwordCommand: passwordCommand || undefined }),
-    ...(backup !== undefined && { backup: backup === '' ? undefined : absolute(backup) }),
+    ...(backup !== undefined && { backup: backup === '' ? undefined : absoluteLocation(backup) }),
     // One of the two would never be asked for.
     ...(passwordCommand && { password: undefined }),
   }
 }
 
-const absolute = (place: string): string =>
-  bucketPlace(place) === undefined ? path.resolve(place) : place
+const absoluteLocation = (location: string): string =>
+  parseS3Location(location) === undefined ? path.resolve(location) : location
 
 /** `--from` takes names, too, so they must not look like a revision, a file or an endpoint. */
-function newName([name, ...rest]: readonly string[]): string {
+function parseNewContextName([name, ...rest]: readonly string[]): string {
   if (name === undefined || rest.length > 0) throw new UsageError('a context needs one name')
   if (/^[\p{L}\p{N}_][\p{L}\p{N}_.-]*$/u.test(name) && !/^\d+$/.test(name)) return name
-  const form = 'letters, digits, dots, dashes and underscores, and not digits alone'
-  throw new UsageError(`${JSON.stringify(name)} cannot name a context: ${form}`)
+  const rule = 'letters, digits, dots, dashes and underscores, and not digits alone'
+  throw new UsageError(`${JSON.stringify(name)} cannot name a context: ${rule}`)
 }
 
-const oneName = (args: readonly string[]): string => {
+const requireContextName = (args: readonly string[]): string => {
   const [name, ...rest] = args
   if (name !== undefined && rest.length === 0) return name
   throw new UsageError('it needs exactly one context name')
 }
 
-const contextsOf = (ctx: CommandContext): Promise<Contexts> => readContexts(contextsFile(ctx.env))
+const loadContexts = (ctx: CommandContext): Promise<Contexts> =>
+  readContexts(locateContextsFile(ctx.env))
 
-async function save(ctx: CommandContext, name: string, fields: Fields): Promise<void> {
-  const contexts = await contextsOf(ctx)
+async function saveContext(
+  ctx: CommandContext,
+  name: string,
+  fields: ContextFields,
+): Promise<void> {
+  const contexts = await loadContexts(ctx)
   const { endpoints, discoverySrv } = fields
   if (!contexts.names.includes(name) && endpoints === undefined && discoverySrv === undefined) {
-    const problem = `the context ${name} needs endpoints`
-    throw new UsageError(`${problem}: give --endpoints, or set ETCDCTL_ENDPOINTS`)
+    const message = `the context ${name} needs endpoints`
+    throw new UsageError(`${message}: give --endpoints, or set ETCDCTL_ENDPOINTS`)
   }
-  await changeContexts(contextsFile(ctx.env), { kind: 'set', name, fields })
+  await updateContextsFile(locateContextsFile(ctx.env), { kind: 'set', name, fields })
   await ctx.write(`context ${name} saved\n`)
-  const isUsed = contexts.current === name
-  if (ctx.stderr.isTTY && !isUsed)
+  const isCurrent = contexts.current === name
+  if (ctx.stderr.isTTY && !isCurrent)
     ctx.warn(
-      `use it with --context ${name}, or always: ${printedCommand(['context', 'use', name])}\n`,
+      `use it with --context ${name}, or always: ${formatSuggestedCommand(['context', 'use', name])}\n`,
     )
 }
 
@@ -96,21 +110,21 @@ interface ListRow {
 }
 
 const listColumns: readonly Column<ListRow>[] = [
-  { name: 'name', isLeft: true, value: ({ name }) => name },
+  { name: 'name', isLeftAligned: true, value: ({ name }) => name },
   {
     name: 'current',
-    isLeft: true,
+    isLeftAligned: true,
     value: ({ isCurrent }) => isCurrent,
     cell: ({ isCurrent }) => (isCurrent ? '*' : ''),
   },
-  { name: 'endpoints', isLeft: true, value: ({ endpoints }) => endpoints },
-  { name: 'user', isLeft: true, value: ({ user }) => user },
-  { name: 'readOnly', isLeft: true, value: ({ isReadOnly }) => isReadOnly },
-  { name: 'protect', isLeft: true, value: (row) => row.protected },
+  { name: 'endpoints', isLeftAligned: true, value: ({ endpoints }) => endpoints },
+  { name: 'user', isLeftAligned: true, value: ({ user }) => user },
+  { name: 'readOnly', isLeftAligned: true, value: ({ isReadOnly }) => isReadOnly },
+  { name: 'protect', isLeftAligned: true, value: (row) => row.protected },
 ]
 
 async function runList(ctx: CommandContext): Promise<void> {
-  const contexts = await contextsOf(ctx)
+  const contexts = await loadContexts(ctx)
   const rows = contexts.names.map((name): ListRow => {
     const { values, guard } = contexts.context(name, true)
     return {
@@ -125,8 +139,8 @@ async function runList(ctx: CommandContext): Promise<void> {
   await ctx.printRows(listColumns, [rows], (out, { name }) => out.text(`${name}\n`))
   if (!ctx.stderr.isTTY) return
   if (rows.length === 0) {
-    const first = printedCommand(['context', 'set', 'NAME', '--endpoints', 'URL'])
-    ctx.warn(`no contexts yet: ${first}\n`)
+    const createCommand = formatSuggestedCommand(['context', 'set', 'NAME', '--endpoints', 'URL'])
+    ctx.warn(`no contexts yet: ${createCommand}\n`)
   } else if (contexts.current !== undefined) ctx.warn(`in use: ${contexts.current}\n`)
 }
 
@@ -143,12 +157,14 @@ interface ShowRow {
 }
 
 const showColumns: readonly Column<ShowRow>[] = [
-  { name: 'setting', isLeft: true, value: ({ setting }) => setting },
-  { name: 'value', isLeft: true, value: ({ value }) => value },
+  { name: 'setting', isLeftAligned: true, value: ({ setting }) => setting },
+  { name: 'value', isLeftAligned: true, value: ({ value }) => value },
 ]
 
 const sourceColumn: Column<ShowRow> = {
-  ...{ name: 'source', isLeft: true, value: ({ source }) => source },
+  name: 'source',
+  isLeftAligned: true,
+  value: ({ source }) => source,
 }
 
 async function runShow(ctx: CommandContext, { name, isEffective }: ShowOptions): Promise<void> {
@@ -160,27 +176,29 @@ async function runShow(ctx: CommandContext, { name, isEffective }: ShowOptions):
       (out, { setting, value, source }) => out.text(`${setting}: ${value} (${source})\n`),
     )
   }
-  const contexts = await contextsOf(ctx)
-  const shown = name ?? ctx.settings.context?.name
-  if (shown === undefined) throw new UsageError('no context is in use; name one', 1)
-  const context = contexts.context(shown, true)
+  const contexts = await loadContexts(ctx)
+  const contextName = name ?? ctx.settings.context?.name
+  if (contextName === undefined) throw new UsageError('no context is in use; name one', 1)
+  const context = contexts.context(contextName, true)
   const rows = [
-    { setting: 'name', value: shown },
+    { setting: 'name', value: contextName },
     ...ctx.settings.all.flatMap(({ flag }) => {
       const value = context.values[flag.key]
-      return value === undefined ? [] : [{ setting: flag.name, value: shownValue(flag, value) }]
+      return value === undefined
+        ? []
+        : [{ setting: flag.name, value: formatMaskedValue(flag, value) }]
     }),
-    ...guardRows(context),
+    ...contextOnlyRows(context),
   ]
   await ctx.printRows(showColumns, [rows], (out, { setting, value }) =>
     out.text(`${setting}: ${value}\n`),
   )
-  const unknown = contexts.unknown(shown)
-  if (unknown.length > 0) ctx.warn(`not known to this version: ${unknown.join(', ')}\n`)
+  const unknownFields = contexts.unknownFields(contextName)
+  if (unknownFields.length > 0) ctx.warn(`not known to this version: ${unknownFields.join(', ')}\n`)
 }
 
-function guardRows({ guard, passwordCommand, backup }: ReturnType<Contexts['context']>) {
-  const prefixes = (guard?.protected ?? []).map(({ prefix }) => prefix)
+function contextOnlyRows({ guard, passwordCommand, backup }: ReturnType<Contexts['context']>) {
+  const protectedPrefixes = (guard?.protected ?? []).map(({ prefix }) => prefix)
   return [
     // It may be `echo secret`.
     ...(passwordCommand === undefined ? [] : [{ setting: 'password-command', value: '***' }]),
@@ -188,25 +206,31 @@ function guardRows({ guard, passwordCommand, backup }: ReturnType<Contexts['cont
       ? []
       : [{ setting: 'backup', value: backup.replace(/\?endpoint=.*/, '') }]),
     ...(guard?.isReadOnly ? [{ setting: 'read-only', value: 'true' }] : []),
-    ...(prefixes.length === 0 ? [] : [{ setting: 'protect', value: `[${prefixes.join(',')}]` }]),
+    ...(protectedPrefixes.length === 0
+      ? []
+      : [{ setting: 'protect', value: `[${protectedPrefixes.join(',')}]` }]),
   ]
 }
 
 function effectiveRows({ settings }: CommandContext): ShowRow[] {
   const { all, context } = settings
-  const ofContext = `context ${context?.name}`
-  const sourceOf = ({ flag, origin }: Setting): string => {
-    if (origin === 'context') return ofContext
-    if (origin === 'variable') return variableOf(flag.name)
+  const contextLabel = `context ${context?.name}`
+  const describeOrigin = ({ flag, origin }: Setting): string => {
+    if (origin === 'context') return contextLabel
+    if (origin === 'variable') return envVariableName(flag.name)
     return origin === 'flag' ? `--${flag.name}` : 'default'
   }
   const rows = all.map((setting) => {
     const { flag, value } = setting
-    return { setting: flag.name, value: shownValue(flag, value), source: sourceOf(setting) }
+    return {
+      setting: flag.name,
+      value: formatMaskedValue(flag, value),
+      source: describeOrigin(setting),
+    }
   })
-  const own =
-    context === undefined ? [] : guardRows({ ...context, ...settings, guard: context.guard })
-  return [...rows, ...own.map((row) => ({ ...row, source: ofContext }))]
+  const extraRows =
+    context === undefined ? [] : contextOnlyRows({ ...context, ...settings, guard: context.guard })
+  return [...rows, ...extraRows.map((row) => ({ ...row, source: contextLabel }))]
 }
 
 const noOptions = (_flags: unknown, args: readonly string[]): undefined => {
@@ -215,40 +239,44 @@ const noOptions = (_flags: unknown, args: readonly string[]): undefined => {
 
 export const contextCommand = defineGroup({
   set: subcommand('Stores a cluster under a name, or changes it', {
-    words: (command) => ownWords(command.argument('<name>')),
+    declareArgs: (command) => declareContextFlags(command.argument('<name>')),
     options(flags, args, line) {
-      const fields: Fields = { ...flagFields(line), ...ownFields(flags) }
-      return { name: newName(args), fields }
+      const fields: ContextFields = { ...fieldsFromFlags(line), ...toStoredFields(flags) }
+      return { name: parseNewContextName(args), fields }
     },
     async run(ctx, { name, fields }) {
-      const isNew = !(await contextsOf(ctx)).names.includes(name)
-      const hasPlace = fields.endpoints !== undefined || fields.discoverySrv !== undefined
-      const takesVariables = isNew ? !hasPlace : Object.keys(fields).length === 0
-      const wanted = takesVariables ? { ...variableFields(ctx.env), ...fields } : fields
-      if (!isNew && Object.keys(wanted).length === 0) {
+      const isNew = !(await loadContexts(ctx)).names.includes(name)
+      const hasEndpoints = fields.endpoints !== undefined || fields.discoverySrv !== undefined
+      const usesEnv = isNew ? !hasEndpoints : Object.keys(fields).length === 0
+      const newFields = usesEnv ? { ...fieldsFromEnv(ctx.env), ...fields } : fields
+      if (!isNew && Object.keys(newFields).length === 0) {
         throw new UsageError('nothing to change: give flags, or set variables of ETCDCTL_')
       }
-      await save(ctx, name, wanted)
+      await saveContext(ctx, name, newFields)
     },
   }),
   use: subcommand('Chooses the context for all later commands', {
-    words: (command) =>
+    declareArgs: (command) =>
       command.argument('[name]').option('--none', 'use no context any more', false),
     options({ none }, args) {
-      if (!none) return { name: oneName(args) }
+      if (!none) return { name: requireContextName(args) }
       if (args.length > 0) throw new UsageError('--none takes no name')
       return { name: undefined }
     },
     async run(ctx, { name }) {
-      const contexts = await contextsOf(ctx)
+      const contexts = await loadContexts(ctx)
       if (name !== undefined) contexts.context(name, true)
       else if (contexts.current === undefined) return ctx.write('no context is in use\n')
-      await changeContexts(contextsFile(ctx.env), { kind: 'use', name })
+      await updateContextsFile(locateContextsFile(ctx.env), { kind: 'use', name })
       await ctx.write(name === undefined ? 'no context is in use\n' : `context ${name} is in use\n`)
-      const stronger = ['TSCTL_CONTEXT', 'ETCDCTL_ENDPOINTS'].find((variable) => ctx.env[variable])
-      if (stronger !== undefined && ctx.stderr.isTTY) {
-        const value = ctx.env[stronger]
-        ctx.warn(`but ${stronger}=${value} overrides it in this shell: unset ${stronger}\n`)
+      const overridingVariable = ['TSCTL_CONTEXT', 'ETCDCTL_ENDPOINTS'].find(
+        (variable) => ctx.env[variable],
+      )
+      if (overridingVariable !== undefined && ctx.stderr.isTTY) {
+        const value = ctx.env[overridingVariable]
+        ctx.warn(
+          `but ${overridingVariable}=${value} overrides it in this shell: unset ${overridingVariable}\n`,
+        )
       }
     },
   }),
@@ -257,7 +285,7 @@ export const contextCommand = defineGroup({
     run: (ctx) => runList(ctx),
   }),
   show: subcommand('Prints the settings of a context, or where each setting comes from', {
-    words: (command) =>
+    declareArgs: (command) =>
       command
         .argument('[name]')
         .option('--effective', 'print every setting of this command and its source', false),
@@ -274,19 +302,19 @@ export const contextCommand = defineGroup({
     run: runShow,
   }),
   remove: subcommand('Removes a context', {
-    words: (command) => command.argument('<name>'),
-    options: (_flags: unknown, args) => ({ name: oneName(args) }),
+    declareArgs: (command) => command.argument('<name>'),
+    options: (_flags: unknown, args) => ({ name: requireContextName(args) }),
     async run(ctx, { name }) {
-      const { names, current, file } = await contextsOf(ctx)
+      const { names, current, file } = await loadContexts(ctx)
       if (!names.includes(name)) throw new UsageError(`no context ${name} in ${file}`, 1)
-      await changeContexts(contextsFile(ctx.env), { kind: 'remove', name })
+      await updateContextsFile(locateContextsFile(ctx.env), { kind: 'remove', name })
       await ctx.write(`context ${name} removed\n`)
       if (current === name && ctx.stderr.isTTY) ctx.warn('no context is in use now\n')
     },
   }),
   import: subcommand('Creates a context from the files of kubeadm on a control plane', {
-    words: (command) =>
-      ownWords(
+    declareArgs: (command) =>
+      declareContextFlags(
         command
           .argument('<kubeadm>')
           .argument('[folder]')
@@ -300,11 +328,11 @@ export const contextCommand = defineGroup({
         )
       }
       // Kubernetes does not survive what a careless `del` does there.
-      const fields = { protect: ['/registry/'], ...ownFields(flags) }
-      return { name: newName([name]), folder, fields }
+      const fields = { protect: ['/registry/'], ...toStoredFields(flags) }
+      return { name: parseNewContextName([name]), folder, fields }
     },
     async run(ctx, { name, folder, fields }) {
-      await save(ctx, name, { ...(await kubeadmFields(folder, ctx.files)), ...fields })
+      await saveContext(ctx, name, { ...(await kubeadmFields(folder, ctx.files)), ...fields })
     },
   }),
 })

@@ -1,43 +1,54 @@
 // copy <prefix> <new-prefix>: copies keys within a cluster or into another one.
 
-import { knownPart, type Level, newBasis, rangesOf } from '../../data/keyspace/level.js'
-import { changesTowards, relocated } from '../../data/keyspace/plan.js'
-import type { Source } from '../../data/keyspace/source.js'
-import { otherClusterIn, type SourceWord } from '../../data/keyspace/source-word.js'
-import { bytes, defineCommand, UsageError } from '../framework/context.js'
-import { carryOut, type PlanFlags, planWords, refuseEmpty, settle } from '../framework/plans.js'
 import {
-  connectionOf,
-  fromHelp,
-  separatorOf,
-  sourceWord,
-  withContexts,
+  coveredDirectory,
+  destinationPrefix,
+  directoryRanges,
+  type KeyDirectory,
+} from '../../data/keyspace/key-directory.js'
+import { planSync, withReplacedPrefix } from '../../data/keyspace/plan.js'
+import type { Source } from '../../data/keyspace/source.js'
+import { otherClusterOf, type SourceSpec } from '../../data/keyspace/source-spec.js'
+import { argToBytes, defineCommand, UsageError } from '../framework/command.js'
+import {
+  declarePlanFlags,
+  executePlan,
+  type PlanFlags,
+  pinRevision,
+  requireNonEmptySource,
+} from '../framework/execute-plan.js'
+import {
+  connectToSource,
+  fromFlagHelp,
+  parseSeparator,
+  parseSourceFlag,
+  resolveContextName,
   withSource,
 } from '../framework/sources.js'
 
 export interface CopyOptions extends PlanFlags {
-  source: Level
-  destination: Level
-  from: SourceWord | undefined
-  to: SourceWord | undefined
+  source: KeyDirectory
+  destination: KeyDirectory
+  from: SourceSpec | undefined
+  to: SourceSpec | undefined
   onlyNew: boolean
   prune: boolean
 }
 
 export const copyCommand = defineCommand({
-  words: (command) =>
-    planWords(
+  declareArgs: (command) =>
+    declarePlanFlags(
       command
         .argument('<prefix>')
         .argument('[new-prefix]')
-        .option('--from <source>', fromHelp, sourceWord)
-        .option('--to <cluster>', 'copy into this cluster (URL or context)', sourceWord)
+        .option('--from <source>', fromFlagHelp, parseSourceFlag)
+        .option('--to <cluster>', 'copy into this cluster (URL or context)', parseSourceFlag)
         .option('--if-absent', 'skip keys that already exist', false)
         .option('--prune', 'delete keys below the new prefix that the source does not have', false)
         .option('--separator <string>', 'separator between names', '/'),
     ),
   options(flags, args): CopyOptions {
-    const { from, to, ifAbsent: onlyNew, prune, separator: text, ...plan } = flags
+    const { from, to, ifAbsent: onlyNew, prune, separator: separatorText, ...plan } = flags
     const [prefix, newPrefix = prefix, ...rest] = args
     if (prefix === undefined || newPrefix === undefined || rest.length > 0) {
       throw new UsageError('copy needs the old prefix and the new one')
@@ -46,46 +57,62 @@ export const copyCommand = defineCommand({
     if (to !== undefined && (!isCluster || to.revision !== undefined)) {
       throw new UsageError('--to takes the URL or the context of another cluster')
     }
-    const separator = separatorOf(text)
-    const source = { prefix: bytes(prefix), separator }
-    const destination = { prefix: newBasis(source.prefix, bytes(newPrefix), separator), separator }
+    const separator = parseSeparator(separatorText)
+    const source = { prefix: argToBytes(prefix), separator }
+    const destination = {
+      prefix: destinationPrefix(source.prefix, argToBytes(newPrefix), separator),
+      separator,
+    }
     // Files stay as they are, whatever is written.
-    const isWithin = to === undefined && from?.kind !== 'path'
-    if (isWithin && (prefix === newPrefix || (prune && areNested(prefix, newPrefix)))) {
+    const isSameCluster = to === undefined && from?.kind !== 'path'
+    if (isSameCluster && (prefix === newPrefix || (prune && areNested(prefix, newPrefix)))) {
       throw new UsageError('the prefixes overlap: the copy would change what is copied')
     }
     return { ...plan, source, destination, from, to, onlyNew, prune }
   },
   async run(ctx, options) {
     const { from, onlyNew, prune, leases } = options
-    const to = await withContexts(ctx, options.to)
+    const to = await resolveContextName(ctx, options.to)
     if (to?.kind === 'path') throw new UsageError(`--to: there is no context ${to.path}`, 1)
-    const connection = await connectionOf(ctx, to)
-    await withSource(ctx, from, (read) =>
-      withSource(ctx, to, async (now) => {
-        const { source, destination } = known(read, options)
-        await Promise.all([settle(read, rangesOf(source)), settle(now, rangesOf(destination))])
-        if (prune) await refuseEmpty(read, source)
-        const wanted = relocated(read, { from: source.prefix, to: destination.prefix })
+    const connection = await connectToSource(ctx, to)
+    await withSource(ctx, from, (origin) =>
+      withSource(ctx, to, async (target) => {
+        const { source, destination } = narrowToSource(origin, options)
+        await Promise.all([
+          pinRevision(origin, directoryRanges(source)),
+          pinRevision(target, directoryRanges(destination)),
+        ])
+        if (prune) await requireNonEmptySource(origin, source)
+        const desired = withReplacedPrefix(origin, { from: source.prefix, to: destination.prefix })
         const rules = { prune, onlyNew, leases }
-        const changes = () => changesTowards({ now, wanted }, rangesOf(destination), rules)
-        const ttlOf = (lease: bigint) => read.ttlOf(lease)
-        const plan = { target: now.name, place: otherClusterIn(to), connection, changes, ttlOf }
-        await carryOut(ctx, plan, options)
+        const changes = () =>
+          planSync({ current: target, desired }, directoryRanges(destination), rules)
+        const ttlOf = (lease: bigint) => origin.ttlOf(lease)
+        const plan = {
+          target: target.name,
+          otherCluster: otherClusterOf(to),
+          connection,
+          changes,
+          ttlOf,
+        }
+        await executePlan(ctx, plan, options)
       }),
     )
   },
 })
 
-const areNested = (one: string, other: string): boolean =>
-  one.startsWith(other) || other.startsWith(one)
+const areNested = (first: string, second: string): boolean =>
+  first.startsWith(second) || second.startsWith(first)
 
 /** Of keys that an export says nothing about, those at the destination stay as they are. */
-function known(read: Source, { source, destination }: Pick<CopyOptions, 'source' | 'destination'>) {
-  const { prefix, separator } = knownPart(read, source)
-  const further = prefix.subarray(source.prefix.length)
+function narrowToSource(
+  origin: Source,
+  { source, destination }: Pick<CopyOptions, 'source' | 'destination'>,
+) {
+  const { prefix, separator } = coveredDirectory(origin, source)
+  const suffix = prefix.subarray(source.prefix.length)
   return {
     source: { prefix, separator },
-    destination: { prefix: Buffer.concat([destination.prefix, further]), separator },
+    destination: { prefix: Buffer.concat([destination.prefix, suffix]), separator },
   }
 }

@@ -1,19 +1,19 @@
 // defrag: makes the database file of each endpoint as small as its contents. The member answers
 // nobody else meanwhile, so endpoints take their turns. With --data-dir it is the file of a member
 // that does not run.
-import { durationText } from '../../protocol/etcd/duration.js'
-import { CommandError, defineCommand, UsageError } from '../framework/context.js'
+import { formatGoDuration } from '../../protocol/etcd/duration.js'
+import { CommandError, defineCommand, UsageError } from '../framework/command.js'
 import {
   elapsedNs,
-  endpointList,
+  errorMessage,
   isFatal,
-  messageOf,
+  listEndpoints,
   withEndpoint,
 } from '../framework/endpoints.js'
-import { runOfflineDefrag, withDataDir } from './defrag/offline.js'
+import { declareDataDirFlag, runOfflineDefrag } from './defrag/offline.js'
 export const defragCommand = defineCommand({
-  words: (command) =>
-    withDataDir(
+  declareArgs: (command) =>
+    declareDataDirFlag(
       command
         .option('--cluster', 'all endpoints of all members', false)
         .option(
@@ -33,18 +33,18 @@ export const defragCommand = defineCommand({
     if (options.dataDir !== '') return runOfflineDefrag(ctx, options)
     if (options.rolling) return (await import('./defrag/rolling.js')).runRollingDefrag(ctx)
     let failureCount = 0
-    for (const endpoint of await endpointList(ctx, options)) {
-      const start = ctx.clock.now()
+    for (const endpoint of await listEndpoints(ctx, options)) {
+      const startMs = ctx.clock.now()
       const failure = await withEndpoint(ctx, endpoint, ({ maintenance }) =>
         maintenance.defragment(ctx.commandBudget()()),
       ).then(
         () => undefined,
         (error) => {
           if (isFatal(error)) throw error
-          return messageOf(error)
+          return errorMessage(error)
         },
       )
-      const took = `took ${durationText(elapsedNs(ctx, start))}`
+      const took = `took ${formatGoDuration(elapsedNs(ctx, startMs))}`
       if (failure === undefined) {
         await ctx.write(`Finished defragmenting etcd member[${endpoint}]. ${took}\n`)
       } else {

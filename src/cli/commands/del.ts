@@ -8,11 +8,11 @@ import {
   defineCommand,
   goQuote,
   UsageError,
-} from '../framework/context.js'
-import type { Declaration, FlagsOf } from '../framework/parse.js'
-import { checkRangeFlags, keyRange, withRange } from '../framework/ranges.js'
+} from '../framework/command.js'
+import type { ArgsDeclaration, FlagsOf } from '../framework/parse.js'
+import { checkRangeFlags, declareRangeArgs, keyRangeFromArgs } from '../framework/range-flags.js'
 
-export type DelFlags = FlagsOf<typeof words>
+export type DelFlags = FlagsOf<typeof declareArgs>
 
 export interface DelOptions {
   range: KeyRange
@@ -20,36 +20,37 @@ export interface DelOptions {
   /** Print the keys, and leave them. */
   isDryRun: boolean
   /** A person was asked already. */
-  isSure: boolean
+  isConfirmed: boolean
   /** What to say before waiting; undefined: go ahead. */
   warning: string | undefined
 }
 
-const words = (command: Declaration) =>
-  withRange(command)
+const declareArgs = (command: ArgsDeclaration) =>
+  declareRangeArgs(command)
     .option('--prev-kv', 'print the pairs that were deleted', false)
     .option('--range', 'two arguments are a range: delete it without a delay', false)
     .option('--dry-run', 'only print the keys that would be deleted', false)
     .option('--yes', 'on a terminal, do not ask before many keys are deleted', false)
 
 export const delCommand = defineCommand({
-  words,
+  declareArgs,
   options: delOptions,
   async run(ctx, options) {
-    const { range, prevKv, isDryRun, isSure } = options
+    const { range, prevKv, isDryRun, isConfirmed } = options
     if (isDryRun) return (await import('./del/many-keys.js')).printKeys(ctx, range)
-    if (ctx.isWatched && ctx.program === 'tsctl' && !isSure) {
-      const { isMeant } = await import('./del/many-keys.js')
-      if (!(await isMeant(ctx, range))) throw new CommandError('nothing deleted', { exitCode: 7 })
+    if (ctx.isInteractive && ctx.program === 'tsctl' && !isConfirmed) {
+      const { confirmDeletion } = await import('./del/many-keys.js')
+      if (!(await confirmDeletion(ctx, range)))
+        throw new CommandError('nothing deleted', { exitCode: 7 })
     }
-    await timeToThink(ctx, options)
+    await warnAndDelay(ctx, options)
     const budget = ctx.commandBudget()
     const { kv } = await ctx.connect()
     const response = await kv.deleteRange({ ...range, prev_kv: prevKv }, budget())
     await ctx.print({ kind: 'del', response })
     // Once they are gone from the screen, too, nobody remembers how it was done.
-    if (ctx.isWatched && ctx.program === 'tsctl' && Number(response.deleted) > 1) {
-      await (await import('./del/many-keys.js')).tellUndo(ctx, range, response)
+    if (ctx.isInteractive && ctx.program === 'tsctl' && Number(response.deleted) > 1) {
+      await (await import('./del/many-keys.js')).printUndoCommand(ctx, range, response)
     }
   },
 })
@@ -61,23 +62,23 @@ export function delOptions(flags: DelFlags, args: readonly string[]): DelOptions
   checkRangeFlags(flags)
   const [key, end, ...rest] = args
   if (key === undefined || rest.length > 0) {
-    const problem = 'del command needs one argument as key and an optional argument as range_end'
-    throw new UsageError(problem)
+    const message = 'del command needs one argument as key and an optional argument as range_end'
+    throw new UsageError(message)
   }
-  const range = keyRange(flags, key, end)
-  const isDoubtful = end !== undefined && !flags.range
-  const { prevKv, dryRun: isDryRun = false, yes: isSure = false } = flags
-  const warning = isDoubtful ? doubt(key, end) : undefined
-  return { range, prevKv, isDryRun, isSure, warning }
+  const range = keyRangeFromArgs(flags, key, end)
+  const isImplicitRange = end !== undefined && !flags.range
+  const { prevKv, dryRun: isDryRun = false, yes: isConfirmed = false } = flags
+  const warning = isImplicitRange ? rangeWarning(key, end) : undefined
+  return { range, prevKv, isDryRun, isConfirmed, warning }
 }
 
-const doubt = (key: string, end: string): string =>
+const rangeWarning = (key: string, end: string): string =>
   `Warning: Keys between ${goQuote(key)} and ${goQuote(end)} will be deleted. ` +
   'Please interrupt the command within next 2 seconds to cancel. ' +
   'You can provide `--range` flag to avoid the delay.\n'
 
 /** Says what is doubtful about the options, and waits. */
-export async function timeToThink(
+export async function warnAndDelay(
   ctx: Pick<CommandContext, 'warn' | 'clock'>,
   { warning }: DelOptions,
 ): Promise<void> {

@@ -3,27 +3,27 @@
 // changes nothing. With --from it looks at files, which nobody has to serve, or at the objects that
 // a cluster stores.
 
-import { mixOf } from '../../connection/diagnosis/cluster-view.js'
-import { steps } from '../../connection/diagnosis/diagnosis.js'
+import { detectMixedClusters } from '../../connection/diagnosis/cluster-view.js'
+import { diagnosisSteps } from '../../connection/diagnosis/diagnosis.js'
 import {
   type CommandContext,
   CommandError,
   defineCommand,
   UsageError,
-} from '../framework/context.js'
-import { withCommands } from '../framework/explanation.js'
-import { sourceWord, withContexts, withSource } from '../framework/sources.js'
-import { shortDurationMs } from '../framework/values.js'
+} from '../framework/command.js'
+import { expandCommandPlaceholders } from '../framework/explain-error.js'
+import { parseShortDurationMs } from '../framework/flag-values.js'
+import { parseSourceFlag, resolveContextName, withSource } from '../framework/sources.js'
 import type { Column } from '../output/column.js'
-import { clusterFindings } from './doctor/cluster.js'
-import { examined } from './doctor/endpoint.js'
-import { fileFindings } from './doctor/files.js'
-import { type Finding, seen, wrong } from './doctor/finding.js'
-import { beforeUpgrade, memberFindings } from './doctor/member.js'
-import { storedTypes } from './doctor/stored-types.js'
+import { checkCluster } from './doctor/cluster.js'
+import { checkEndpoint } from './doctor/endpoint.js'
+import { checkFiles } from './doctor/files.js'
+import { type Finding, okFileFinding, problemFinding } from './doctor/finding.js'
+import { checkMember, upgradeAdvice } from './doctor/member.js'
+import { checkStoredTypes } from './doctor/stored-types.js'
 
 /** A finding about either. */
-type Row = Pick<Finding, 'result' | 'seen'> & {
+type FindingRow = Pick<Finding, 'result' | 'seen'> & {
   readonly step: string
   readonly endpoint?: string
   readonly problem?: string
@@ -31,7 +31,7 @@ type Row = Pick<Finding, 'result' | 'seen'> & {
 }
 
 export const doctorCommand = defineCommand({
-  words: (command) =>
+  declareArgs: (command) =>
     command
       .option(
         '--from <source>',
@@ -41,29 +41,34 @@ export const doctorCommand = defineCommand({
       .addOption<{ timeout: number }>(
         command
           .createOption('--timeout <duration>', 'how long each question to a member may take')
-          .default(usualLimitMs, '1s')
-          .argParser(shortDurationMs),
+          .default(defaultTimeoutMs, '1s')
+          .argParser(parseShortDurationMs),
       ),
   options(flags, args) {
     if (args.length > 0) throw new UsageError('doctor takes no arguments')
     if (flags.from === '') throw new UsageError('--from needs a directory, a file or a cluster')
-    const { strict, from, timeout: limitMs } = flags
-    return from === undefined ? { strict, limitMs } : { strict, limitMs, from }
+    const { strict, from, timeout: timeoutMs } = flags
+    return from === undefined
+      ? { strict, limitMs: timeoutMs }
+      : { strict, limitMs: timeoutMs, from }
   },
   async run(ctx, options) {
-    const { strict, from, limitMs } = options
-    const asked = from === undefined ? allFindings(ctx, limitMs) : storedFindings(ctx, from)
-    const findings = (await asked).map((finding: Row): Row => {
+    const { strict, from, limitMs: timeoutMs } = options
+    const pendingFindings =
+      from === undefined ? runAllChecks(ctx, timeoutMs) : checkSource(ctx, from)
+    const findings = (await pendingFindings).map((finding: FindingRow): FindingRow => {
       const { remedy } = finding
-      return remedy === undefined ? finding : { ...finding, remedy: withCommands(remedy, ctx) }
+      return remedy === undefined
+        ? finding
+        : { ...finding, remedy: expandCommandPlaceholders(remedy, ctx) }
     })
     const paint = await ctx.loadPaint()
     await ctx.printRows(columns, [findings], (out, row) => {
       const { step, endpoint = '', result, seen, remedy } = row
-      const isNamed = seen.includes(endpoint.replace(/^https?:\/\//, ''))
-      const where = isNamed ? '' : `${endpoint}: `
+      const mentionsEndpoint = seen.includes(endpoint.replace(/^https?:\/\//, ''))
+      const endpointPrefix = mentionsEndpoint ? '' : `${endpoint}: `
       out.text(
-        `${paint(inks[result], marks[result].padEnd(8))} ${step.padEnd(14)} ${where}${seen}\n`,
+        `${paint(resultStyles[result], resultLabels[result].padEnd(8))} ${step.padEnd(14)} ${endpointPrefix}${seen}\n`,
       )
       if (remedy !== undefined) out.text(`${' '.repeat(24)}${remedy}\n`)
     })
@@ -71,59 +76,67 @@ export const doctorCommand = defineCommand({
       findings.filter((finding) => finding.result === result).length
     const [failureCount, warningCount] = [count('failure'), count('warning')]
     if (failureCount === 0 && (!strict || warningCount === 0)) return
-    const parts = [counted(failureCount, 'failure'), counted(warningCount, 'warning')]
+    const parts = [formatCount(failureCount, 'failure'), formatCount(warningCount, 'warning')]
     throw new CommandError(parts.filter((part) => part !== '').join(', '), { exitCode: 1 })
   },
 })
 
 /** Of each question. All endpoints are asked at once, so a dead one takes no longer than this. */
-const usualLimitMs = 1000
+const defaultTimeoutMs = 1000
 
-async function storedFindings(ctx: CommandContext, from: string): Promise<readonly Row[]> {
-  const word = await withContexts(ctx, sourceWord(from))
-  if (word?.kind !== 'cluster') return fileFindings(ctx, from)
-  const found = await withSource(ctx, word, (source) => storedTypes(ctx, source))
-  return found.length > 0 ? found : [seen('kubernetes', 'no objects of Kubernetes')]
+async function checkSource(ctx: CommandContext, from: string): Promise<readonly FindingRow[]> {
+  const spec = await resolveContextName(ctx, parseSourceFlag(from))
+  if (spec?.kind !== 'cluster') return checkFiles(ctx, from)
+  const findings = await withSource(ctx, spec, (source) => checkStoredTypes(ctx, source))
+  return findings.length > 0 ? findings : [okFileFinding('kubernetes', 'no objects of Kubernetes')]
 }
 
-const inks = { ok: 'good', warning: 'changed', failure: 'bad' } as const
-const marks = { ok: 'ok', warning: 'warning', failure: 'FAILURE' }
+const resultStyles = { ok: 'good', warning: 'changed', failure: 'bad' } as const
+const resultLabels = { ok: 'ok', warning: 'warning', failure: 'FAILURE' }
 
-const counted = (count: number, what: string): string =>
-  count === 0 ? '' : `${count} ${what}${count === 1 ? '' : 's'}`
+const formatCount = (count: number, noun: string): string =>
+  count === 0 ? '' : `${count} ${noun}${count === 1 ? '' : 's'}`
 
-export async function allFindings(
+export async function runAllChecks(
   ctx: CommandContext,
-  limitMs = usualLimitMs,
+  timeoutMs = defaultTimeoutMs,
 ): Promise<readonly Finding[]> {
-  const looker = { open: ctx.connect, clock: ctx.clock, limitMs }
+  const probeDeps = { open: ctx.connect, clock: ctx.clock, timeoutMs }
   const endpoints = await ctx.endpoints()
-  const reports = await Promise.all(endpoints.map((endpoint) => examined(ctx, endpoint, looker)))
-  const reached = reports.filter(({ isReached }) => isReached)
-  const first = reports.flatMap(({ findings }) => findings)
-  if (reached.length === 0) return inOrder(first)
+  const reports = await Promise.all(
+    endpoints.map((endpoint) => checkEndpoint(ctx, endpoint, probeDeps)),
+  )
+  const reachedReports = reports.filter(({ isReached }) => isReached)
+  const endpointFindings = reports.flatMap(({ findings }) => findings)
+  if (reachedReports.length === 0) return sortByStep(endpointFindings)
   // What follows is about one cluster.
-  const mix = mixOf(reports.map(({ view }) => view))
-  if (mix !== undefined) return inOrder([...first, wrong(mix)])
+  const clusterMismatch = detectMixedClusters(reports.map(({ view }) => view))
+  if (clusterMismatch !== undefined)
+    return sortByStep([...endpointFindings, problemFinding(clusterMismatch)])
   // Commands go to the endpoints that answer.
-  const spared = first.map((finding) =>
+  const downgradedFindings = endpointFindings.map((finding) =>
     finding.result === 'failure' ? { ...finding, result: 'warning' as const } : finding,
   )
-  const cluster = await clusterFindings(ctx, reached, looker)
-  const upgrades = reached.flatMap(({ endpoint, view }) =>
-    beforeUpgrade(endpoint, view.answer?.status.version ?? ''),
+  const cluster = await checkCluster(ctx, reachedReports, probeDeps)
+  const upgrades = reachedReports.flatMap(({ endpoint, view }) =>
+    upgradeAdvice(endpoint, view.result?.status.version ?? ''),
   )
-  return inOrder([...spared, ...upgrades, ...cluster, ...reached.flatMap(memberFindings)])
+  return sortByStep([
+    ...downgradedFindings,
+    ...upgrades,
+    ...cluster,
+    ...reachedReports.flatMap(checkMember),
+  ])
 }
 
-const inOrder = (findings: readonly Finding[]): readonly Finding[] =>
-  [...findings].sort((a, b) => steps.indexOf(a.step) - steps.indexOf(b.step))
+const sortByStep = (findings: readonly Finding[]): readonly Finding[] =>
+  [...findings].sort((a, b) => diagnosisSteps.indexOf(a.step) - diagnosisSteps.indexOf(b.step))
 
-const columns: readonly Column<Row>[] = [
-  { name: 'step', isLeft: true, value: ({ step }) => step },
-  { name: 'endpoint', isLeft: true, value: ({ endpoint }) => endpoint || undefined },
-  { name: 'result', isLeft: true, value: ({ result }) => result },
-  { name: 'problem', isLeft: true, isOptional: true, value: ({ problem }) => problem },
-  { name: 'seen', isLeft: true, value: ({ seen }) => seen },
-  { name: 'remedy', isLeft: true, isOptional: true, value: ({ remedy }) => remedy },
+const columns: readonly Column<FindingRow>[] = [
+  { name: 'step', isLeftAligned: true, value: ({ step }) => step },
+  { name: 'endpoint', isLeftAligned: true, value: ({ endpoint }) => endpoint || undefined },
+  { name: 'result', isLeftAligned: true, value: ({ result }) => result },
+  { name: 'problem', isLeftAligned: true, isOptional: true, value: ({ problem }) => problem },
+  { name: 'seen', isLeftAligned: true, value: ({ seen }) => seen },
+  { name: 'remedy', isLeftAligned: true, isOptional: true, value: ({ remedy }) => remedy },
 ]

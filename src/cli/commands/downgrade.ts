@@ -1,7 +1,7 @@
 // downgrade validate|enable|cancel: prepares a cluster for members of an older version.
 import { DowngradeRequest_DowngradeAction as Action } from '../../protocol/etcd/gen/rpc.js'
-import { type CommandContext, defineGroup, subcommand, UsageError } from '../framework/context.js'
-import { textArgument } from '../framework/text-argument.js'
+import { type CommandContext, defineGroup, subcommand, UsageError } from '../framework/command.js'
+import { requireUtf8 } from '../framework/text-argument.js'
 
 export interface DowngradeOptions {
   action: 'validate' | 'enable' | 'cancel'
@@ -17,7 +17,7 @@ export function targetOptions(action: 'validate' | 'enable') {
     if (version === undefined) throw new UsageError('TARGET_VERSION not provided')
     if (rest.length > 0) throw new UsageError('too many arguments')
     if (version === '') throw new UsageError('target version not provided')
-    return { action, version: textArgument(version) }
+    return { action, version: requireUtf8(version) }
   }
 }
 
@@ -35,12 +35,12 @@ export const downgradeCommand = defineGroup({
     run: runDowngrade,
   }),
   enable: subcommand('Allows members of an older version to join', {
-    words: (command) => command.argument('<TARGET_VERSION>'),
+    declareArgs: (command) => command.argument('<TARGET_VERSION>'),
     options: targetOptions('enable'),
     run: runDowngrade,
   }),
   validate: subcommand('Checks whether the cluster could go back to an older version', {
-    words: (command) => command.argument('<TARGET_VERSION>'),
+    declareArgs: (command) => command.argument('<TARGET_VERSION>'),
     options: targetOptions('validate'),
     run: runDowngrade,
   }),

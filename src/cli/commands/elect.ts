@@ -2,22 +2,26 @@
 // (-l) tells who leads. The candidate's key is bound to a lease that is kept alive meanwhile, and
 // its value is the proposal; etcdctl and Go programs can stand for the same election.
 
-import { type Candidacy, leaders, newCandidacy } from '../../connection/concurrency/election.js'
 import {
+  type Candidacy,
+  createCandidacy,
+  observeLeaders,
+} from '../../connection/concurrency/election.js'
+import {
+  defaultSessionTtlSeconds,
   openSession,
   type Session,
-  sessionTtlSecondsDefault,
 } from '../../connection/concurrency/session.js'
 import type { Connection } from '../../connection/connect.js'
 import {
-  bytes,
+  argToBytes,
   type CommandContext,
   CommandError,
   defineCommand,
   UsageError,
-} from '../framework/context.js'
-import { anyAborted, catchInterrupts } from '../framework/interrupts.js'
-import { sayWaiting } from '../framework/waiting.js'
+} from '../framework/command.js'
+import { catchInterrupts, waitForAbort } from '../framework/interrupts.js'
+import { scheduleWaitingNotice } from '../framework/waiting-notice.js'
 
 export interface ElectOptions {
   name: string
@@ -26,7 +30,7 @@ export interface ElectOptions {
 }
 
 export const electCommand = defineCommand({
-  words: (command) =>
+  declareArgs: (command) =>
     command
       .argument('<election-name>')
       .argument('[proposal]')
@@ -34,11 +38,11 @@ export const electCommand = defineCommand({
   options: electOptions,
   async run(ctx, { name, proposal }) {
     const connection = await ctx.connect()
-    if (proposal === undefined) return runListen(ctx, connection, bytes(name))
-    const session = await openSession(connection, sessionTtlSecondsDefault)
+    if (proposal === undefined) return runListen(ctx, connection, argToBytes(name))
+    const session = await openSession(connection, defaultSessionTtlSeconds)
     try {
-      const candidacy = newCandidacy(connection, session, bytes(name))
-      await runCampaign(ctx, { connection, session, candidacy }, bytes(proposal))
+      const candidacy = createCandidacy(connection, session, argToBytes(name))
+      await runCampaign(ctx, { connection, session, candidacy }, argToBytes(proposal))
     } finally {
       await session.close()
     }
@@ -51,15 +55,15 @@ export function electOptions(
 ): ElectOptions {
   const [name, proposal, ...rest] = args
   if (name === undefined || rest.length > 0) {
-    const problem = 'elect takes one election name argument and an optional proposal argument'
-    throw new UsageError(problem)
+    const message = 'elect takes one election name argument and an optional proposal argument'
+    throw new UsageError(message)
   }
   if (listen && proposal !== undefined) throw new UsageError('proposal given but -l is set')
   if (!listen && proposal === undefined) throw new UsageError('no proposal argument but -l not set')
   return { name, proposal }
 }
 
-interface Standing {
+interface CampaignDeps {
   connection: Connection
   session: Session
   candidacy: Candidacy
@@ -67,16 +71,16 @@ interface Standing {
 
 async function runCampaign(
   ctx: CommandContext,
-  { connection, session, candidacy }: Standing,
+  { connection, session, candidacy }: CampaignDeps,
   proposal: Buffer,
 ): Promise<void> {
   const interrupts = catchInterrupts(ctx)
-  const either = AbortSignal.any([interrupts.signal, session.lost])
-  const stopSaying = sayWaiting(ctx, 'somebody else leads; waiting')
+  const stopSignal = AbortSignal.any([interrupts.signal, session.lost])
+  const cancelNotice = scheduleWaitingNotice(ctx, 'somebody else leads; waiting')
   try {
-    await candidacy.campaign(proposal, either).finally(stopSaying)
+    await candidacy.campaign(proposal, stopSignal).finally(cancelNotice)
     await ctx.print({ kind: 'get', response: await connection.kv.range({ key: candidacy.key }) })
-    await anyAborted(either)
+    await waitForAbort(stopSignal)
   } catch (error) {
     if (session.lost.aborted) throw sessionExpired()
     // What failed first is what the user is to hear; the lease takes the key away in any case.
@@ -95,7 +99,7 @@ const sessionExpired = (): CommandError =>
 async function runListen(ctx: CommandContext, connection: Connection, name: Buffer): Promise<void> {
   const interrupts = catchInterrupts(ctx)
   try {
-    for await (const response of leaders(connection, name, interrupts.signal)) {
+    for await (const response of observeLeaders(connection, name, interrupts.signal)) {
       await ctx.print({ kind: 'get', response })
     }
   } catch (cause) {

@@ -11,32 +11,34 @@ import {
   defineGroup,
   subcommand,
   UsageError,
-} from '../framework/context.js'
+} from '../framework/command.js'
 import {
   elapsedNs,
-  endpointList,
+  errorMessage,
   isFatal,
-  messageOf,
+  listEndpoints,
   withEndpoint,
 } from '../framework/endpoints.js'
-import { fromVariable } from '../framework/settings.js'
-import { boolean, int64 } from '../framework/values.js'
-import type { EndpointAnswer, EndpointHealth } from '../output/result.js'
+import { parseBool, parseInt64 } from '../framework/flag-values.js'
+import { parseEnvVariable } from '../framework/settings.js'
+import type { EndpointHealth, EndpointResponse } from '../output/result.js'
 
 export interface EndpointOptions {
   cluster: boolean
 }
 
 /** --cluster is the one flag that has a variable without being global. */
-function endpointOptions({ given, values, env }: CommandLine): EndpointOptions {
-  const typed = given.has('cluster') ? values.cluster : undefined
-  return { cluster: (typed ?? fromVariable({ name: 'cluster', read: boolean }, env)) === true }
+function endpointOptions({ explicitFlags, values, env }: CommandLine): EndpointOptions {
+  const flagValue = explicitFlags.has('cluster') ? values.cluster : undefined
+  return {
+    cluster: (flagValue ?? parseEnvVariable({ name: 'cluster', parse: parseBool }, env)) === true,
+  }
 }
 
-async function health(
+async function checkHealth(
   ctx: CommandContext,
   endpoint: string,
-  onFailure: (why: unknown) => void,
+  onFailure: (error: unknown) => void,
 ): Promise<EndpointHealth> {
   let connection: Connection
   try {
@@ -48,25 +50,26 @@ async function health(
     return { endpoint, health: false, tookNs: undefined, error: error.message }
   }
   const budget = ctx.commandBudget()
-  const start = ctx.clock.now()
-  const failure = await healthFailure(connection, budget)
-  const tookNs = elapsedNs(ctx, start)
+  const startMs = ctx.clock.now()
+  const failure = await probeRead(connection, budget)
+  const tookNs = elapsedNs(ctx, startMs)
   if (failure !== undefined) onFailure(failure)
-  const error = failure === undefined ? await alarmRefusal(connection, budget) : messageOf(failure)
+  const error =
+    failure === undefined ? await describeAlarms(connection, budget) : errorMessage(failure)
   return { endpoint, health: error === '', tookNs, error }
 }
 
 type Budget = () => { deadlineMs: number }
 
 /** Why no read can be agreed upon; undefined when one was. */
-async function healthFailure({ kv }: Connection, budget: Budget): Promise<unknown> {
+async function probeRead({ kv }: Connection, budget: Budget): Promise<unknown> {
   try {
     await kv.range({ key: Buffer.from('health') }, budget())
     return undefined
   } catch (error) {
     // To refuse the read, the members must have agreed on who may read.
-    const isAllowed = error instanceof EtcdError && error.code === 'permissionDenied'
-    return isAllowed ? undefined : error
+    const isPermissionDenied = error instanceof EtcdError && error.code === 'permissionDenied'
+    return isPermissionDenied ? undefined : error
   }
 }
 
@@ -75,7 +78,7 @@ const alarmNames = new Map<AlarmMember['alarm'], string>([
   [2, 'CORRUPT'],
 ])
 
-async function alarmRefusal({ maintenance }: Connection, budget: Budget): Promise<string> {
+async function describeAlarms({ maintenance }: Connection, budget: Budget): Promise<string> {
   try {
     const { alarms } = await maintenance.alarm({ action: 0 }, budget())
     if (alarms.length === 0) return ''
@@ -86,28 +89,28 @@ async function alarmRefusal({ maintenance }: Connection, budget: Budget): Promis
   }
 }
 
-interface Question<T> {
-  what: string
-  ask(connection: Connection, budget: Budget): Promise<T>
+interface EndpointQuery<T> {
+  subject: string
+  send(connection: Connection, budget: Budget): Promise<T>
 }
 
 /** One endpoint after the other. One that fails is told about at once, and does not end it. */
-async function askEach<T>(
+async function queryEachEndpoint<T>(
   ctx: CommandContext,
   options: EndpointOptions,
-  { what, ask }: Question<T>,
-): Promise<{ rows: EndpointAnswer<T>[]; failures: unknown[] }> {
-  const rows: EndpointAnswer<T>[] = []
+  { subject, send }: EndpointQuery<T>,
+): Promise<{ rows: EndpointResponse<T>[]; failures: unknown[] }> {
+  const rows: EndpointResponse<T>[] = []
   const failures: unknown[] = []
-  for (const endpoint of await endpointList(ctx, options)) {
+  for (const endpoint of await listEndpoints(ctx, options)) {
     try {
       const response = await withEndpoint(ctx, endpoint, (connection) =>
-        ask(connection, ctx.commandBudget()),
+        send(connection, ctx.commandBudget()),
       )
       rows.push({ endpoint, response })
     } catch (error) {
       if (isFatal(error)) throw error
-      ctx.warn(`Failed to get the ${what} of endpoint ${endpoint} (${messageOf(error)})\n`)
+      ctx.warn(`Failed to get the ${subject} of endpoint ${endpoint} (${errorMessage(error)})\n`)
       failures.push(error)
     }
   }
@@ -117,14 +120,14 @@ async function askEach<T>(
 export const endpointCommand = defineGroup(
   {
     health: subcommand('Checks whether each endpoint can commit a request', {
-      words: (command) =>
+      declareArgs: (command) =>
         command.option(
           '--local',
           'only check whether the member answers; needs no user and no leader',
           false,
         ),
       options({ local: isLocal }, _args, line) {
-        if (isLocal && line.given.has('cluster')) {
+        if (isLocal && line.explicitFlags.has('cluster')) {
           throw new UsageError(
             '--local asks only the given endpoints, so it cannot be used with --cluster',
           )
@@ -133,12 +136,12 @@ export const endpointCommand = defineGroup(
       },
       async run(ctx, options) {
         if (options.isLocal) return (await import('./endpoint/local-health.js')).runLocalHealth(ctx)
-        const endpoints = await endpointList(ctx, options)
+        const endpoints = await listEndpoints(ctx, options)
         const rows: EndpointHealth[] = [] // in the order in which the answers come
         const failures: unknown[] = []
         await Promise.all(
-          endpoints.map(async (one) =>
-            rows.push(await health(ctx, one, (why) => failures.push(why))),
+          endpoints.map(async (endpoint) =>
+            rows.push(await checkHealth(ctx, endpoint, (error) => failures.push(error))),
           ),
         )
         await ctx.print({ kind: 'endpointHealth', rows })
@@ -150,9 +153,9 @@ export const endpointCommand = defineGroup(
     status: subcommand('Prints version, size, leader and log position of each endpoint', {
       options: (_flags, _args, line) => endpointOptions(line),
       async run(ctx, options) {
-        const { rows, failures } = await askEach<StatusResponse>(ctx, options, {
-          what: 'status',
-          ask: ({ maintenance }, budget) => maintenance.status(budget()),
+        const { rows, failures } = await queryEachEndpoint<StatusResponse>(ctx, options, {
+          subject: 'status',
+          send: ({ maintenance }, budget) => maintenance.status(budget()),
         })
         await ctx.print({ kind: 'endpointStatus', rows })
         if (failures.length === 0) return
@@ -160,14 +163,14 @@ export const endpointCommand = defineGroup(
       },
     }),
     hashkv: subcommand('Prints the hash over the keys and their history on each endpoint', {
-      words: (command) =>
-        command.option('--rev <int>', 'history up to this revision; 0: all', int64, 0n),
+      declareArgs: (command) =>
+        command.option('--rev <int>', 'history up to this revision; 0: all', parseInt64, 0n),
       options: ({ rev: revision }, _args, line) => ({ ...endpointOptions(line), revision }),
       async run(ctx, options) {
         const request = { revision: String(options.revision) }
-        const { rows, failures } = await askEach<HashKVResponse>(ctx, options, {
-          what: 'hash',
-          ask: ({ maintenance }, budget) => maintenance.hashKV(request, budget()),
+        const { rows, failures } = await queryEachEndpoint<HashKVResponse>(ctx, options, {
+          subject: 'hash',
+          send: ({ maintenance }, budget) => maintenance.hashKV(request, budget()),
         })
         await ctx.print({ kind: 'endpointHashKv', rows })
         if (failures.length > 0) throw failures.at(-1)

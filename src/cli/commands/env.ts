@@ -1,17 +1,17 @@
 // env <prefix> -- command args...: runs a command with the keys below a prefix as its variables,
 // and ends as the command ends.
 
-import { knownPart } from '../../data/keyspace/level.js'
-import { variablesOf } from '../../data/keyspace/variables.js'
-import { runToEnd } from '../framework/child.js'
-import { bytes, CommandError, defineCommand, UsageError } from '../framework/context.js'
-import { fromHelp, separatorOf, sourceWord, withSource } from '../framework/sources.js'
+import { readEnvVariables } from '../../data/keyspace/env-variables.js'
+import { coveredDirectory } from '../../data/keyspace/key-directory.js'
+import { runInForeground } from '../framework/child-process.js'
+import { argToBytes, CommandError, defineCommand, UsageError } from '../framework/command.js'
+import { fromFlagHelp, parseSeparator, parseSourceFlag, withSource } from '../framework/sources.js'
 export const envCommand = defineCommand({
-  words: (command) =>
+  declareArgs: (command) =>
     command
       .argument('<prefix>')
       .argument('[-- command…]')
-      .option('--from <source>', fromHelp, sourceWord)
+      .option('--from <source>', fromFlagHelp, parseSourceFlag)
       .option('--separator <string>', 'separator between names', '/'),
   options(flags, args) {
     const [prefix, ...command] = args
@@ -21,18 +21,20 @@ export const envCommand = defineCommand({
           'tsctl export <prefix> --format env prints the variables',
       )
     }
-    const level = { prefix: bytes(prefix), separator: separatorOf(flags.separator) }
-    return { level, from: flags.from, command }
+    const directory = { prefix: argToBytes(prefix), separator: parseSeparator(flags.separator) }
+    return { level: directory, from: flags.from, command }
   },
   async run(ctx, options) {
-    const { level, from, command } = options
+    const { level: directory, from, command } = options
     const variables = await withSource(ctx, from, async (source) => {
-      const found = await variablesOf(source, knownPart(source, level))
-      if (found.size > 0) return found
+      const keyVariables = await readEnvVariables(source, coveredDirectory(source, directory))
+      if (keyVariables.size > 0) return keyVariables
       // A program without its settings is not what anybody wants to start.
-      const where = JSON.stringify(`${level.prefix}`)
-      throw new CommandError(`no keys at or below ${where} in ${source.name}`, { exitCode: 1 })
+      const quotedPrefix = JSON.stringify(`${directory.prefix}`)
+      throw new CommandError(`no keys at or below ${quotedPrefix} in ${source.name}`, {
+        exitCode: 1,
+      })
     })
-    await runToEnd(ctx, command, { ...ctx.env, ...Object.fromEntries(variables) })
+    await runInForeground(ctx, command, { ...ctx.env, ...Object.fromEntries(variables) })
   },
 })

@@ -1,9 +1,9 @@
 // etcdutl-table.ts: the commands under the name etcdutl: those that need no server.
-import { type Entry, groups } from '../framework/find.js'
+import { type CommandEntry, helpSections } from '../framework/resolve-command.js'
 
-const [, , maintenance, , , utility] = groups
+const [, , maintenance, , , utility] = helpSections
 
-export const etcdutlTable: readonly Entry[] = [
+export const etcdutlTable: readonly CommandEntry[] = [
   {
     name: 'defrag',
     summary: 'Shrinks the database of a stopped member to the size of its contents',

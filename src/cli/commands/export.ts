@@ -10,25 +10,25 @@ import {
   type StoredExportHeader,
   type StoredExportRow,
 } from '../../data/keyspace/export-file.js'
-import { type LeaseTtls, learnTtls } from '../../data/keyspace/lease-ttls.js'
-import { knownPart, rangesOf } from '../../data/keyspace/level.js'
+import { coveredDirectory, directoryRanges } from '../../data/keyspace/key-directory.js'
+import { fetchTtls, type LeaseTtls } from '../../data/keyspace/lease-ttls.js'
 import type { Source } from '../../data/keyspace/source.js'
-import { bytes, defineCommand, UsageError } from '../framework/context.js'
-import { fromHelp, separatorOf, sourceWord, withSource } from '../framework/sources.js'
-import { localPath, ValueError } from '../framework/values.js'
-import { jsonText, type Value } from '../output/value.js'
+import { argToBytes, defineCommand, UsageError } from '../framework/command.js'
+import { parseLocalPath, ValueError } from '../framework/flag-values.js'
+import { fromFlagHelp, parseSeparator, parseSourceFlag, withSource } from '../framework/sources.js'
+import { formatJson, type Value } from '../output/value.js'
 
 export const exportCommand = defineCommand({
-  words: (command) =>
+  declareArgs: (command) =>
     command
       .argument('[prefix]')
-      .option('--from <source>', fromHelp, sourceWord)
+      .option('--from <source>', fromFlagHelp, parseSourceFlag)
       .option(
         '--format <format>',
         'jsonl: a line of JSON for each key (the default); yaml; env: NAME=value',
-        formatOf,
+        parseExportFormat,
       )
-      .option('--to-dir <dir>', 'write a file for each key into this folder', localPath)
+      .option('--to-dir <dir>', 'write a file for each key into this folder', parseLocalPath)
       .option('--manifest', 'write objects of Kubernetes for `kubectl apply`', false)
       .option('--namespace <name>', 'with --manifest: a namespace and everything in it')
       .option(
@@ -40,63 +40,67 @@ export const exportCommand = defineCommand({
     const [prefix = '', ...rest] = args
     if (rest.length > 0) throw new UsageError('export takes one key or prefix')
     const { from, format, toDir: folder, separator, namespace } = flags
-    const level = { prefix: bytes(prefix), separator: separatorOf(separator) }
+    const directory = { prefix: argToBytes(prefix), separator: parseSeparator(separator) }
     const { manifest: isManifest, encryptionProviderConfig: encryptionConfig } = flags
     if (folder === '') throw new UsageError('--to-dir needs the name of a folder')
     if (isManifest) {
       if (format !== undefined) throw new UsageError('--manifest always writes YAML')
-      return { level, from, to: { manifest: { namespace, encryptionConfig, folder } } }
+      return { level: directory, from, to: { manifest: { namespace, encryptionConfig, folder } } }
     }
     if (namespace !== undefined || encryptionConfig !== undefined) {
       const flag = namespace === undefined ? '--encryption-provider-config' : '--namespace'
       throw new UsageError(`${flag} needs --manifest`)
     }
-    if (folder === undefined) return { level, from, to: { format: format ?? 'jsonl' } }
+    if (folder === undefined) return { level: directory, from, to: { format: format ?? 'jsonl' } }
     if (format !== undefined)
       throw new UsageError(
         '--format cannot be used with --to-dir, which writes a file for each key',
       )
-    return { level, from, to: { folder } }
+    return { level: directory, from, to: { folder } }
   },
   async run(ctx, options) {
     const { from, to } = options
     await withSource(ctx, from, async (source) => {
       // What it says of itself must hold, also when it was made of another export.
-      const level = knownPart(source, options.level)
+      const directory = coveredDirectory(source, options.level)
       if ('manifest' in to) {
         const { exportManifests } = await import('./export/manifest.js')
-        return exportManifests(ctx, source, { ...to.manifest, level })
+        return exportManifests(ctx, source, { ...to.manifest, level: directory })
       }
       const format = 'format' in to ? to.format : undefined
       if (format === 'env') {
-        const { assignment, variablesOf } = await import('../../data/keyspace/variables.js')
-        return ctx.write([...(await variablesOf(source, level))].map(assignment).join(''))
+        const { formatAssignment, readEnvVariables } = await import(
+          '../../data/keyspace/env-variables.js'
+        )
+        return ctx.write(
+          [...(await readEnvVariables(source, directory))].map(formatAssignment).join(''),
+        )
       }
-      const ranges = rangesOf(level)
+      const ranges = directoryRanges(directory)
       // First, because a user who may read these keys alone can ask nothing else for the revision.
-      const count = (await source.counts(ranges)).reduce((sum, one) => sum + one, 0)
+      const count = (await source.counts(ranges)).reduce((sum, rangeCount) => sum + rangeCount, 0)
       const revision = await source.revision()
       const header: StoredExportHeader = {
         tsctlExport: exportVersion,
         from: source.name,
-        prefix: level.prefix,
-        separator: level.separator,
+        prefix: directory.prefix,
+        separator: directory.separator,
         revision,
         count,
       }
-      const rows = rowsOf(source, ranges)
+      const rows = readExportRows(source, ranges)
       if ('folder' in to) {
         const { exportToFolder } = await import('./export/folder.js')
-        return exportToFolder(ctx, { folder: to.folder, level, header, rows })
+        return exportToFolder(ctx, { folder: to.folder, directory, header, rows })
       }
-      const layout = await layouts[format ?? 'jsonl']()
-      await ctx.write(layout.header(header))
-      let written = 0
+      const encoder = await encoders[format ?? 'jsonl']()
+      await ctx.write(encoder.header(header))
+      let writtenCount = 0
       for await (const batch of rows) {
-        await ctx.write(batch.map((row) => layout.row(row)).join(''))
-        written += batch.length
+        await ctx.write(batch.map((row) => encoder.row(row)).join(''))
+        writtenCount += batch.length
       }
-      await ctx.write(layout.end(written))
+      await ctx.write(encoder.end(writtenCount))
     })
   },
 })
@@ -104,29 +108,29 @@ export const exportCommand = defineCommand({
 const formats = ['jsonl', 'yaml', 'env'] as const
 type ExportFormat = (typeof formats)[number]
 
-function formatOf(text: string): ExportFormat {
-  const format = formats.find((one) => one === text)
+function parseExportFormat(text: string): ExportFormat {
+  const format = formats.find((candidate) => candidate === text)
   if (format !== undefined) return format
   throw new ValueError(`must be one of ${formats.join(', ')}`)
 }
 
-interface Layout {
+interface ExportEncoder {
   header(header: StoredExportHeader): string
   row(row: StoredExportRow): string
   end(count: number): string
 }
 
-async function* rowsOf(
+async function* readExportRows(
   source: Source,
   ranges: readonly KeyRange[],
 ): AsyncGenerator<readonly StoredExportRow[], void, undefined> {
   const ttls: LeaseTtls = new Map()
   for (const range of ranges) {
-    for await (const pairs of source.pairs(range, { detail: 'values' })) {
-      const leases = pairs.map(({ lease }) => lease)
-      await learnTtls(ttls, leases, (lease) => source.ttlOf(lease))
-      yield pairs.map(({ key, value }, at): StoredExportRow => {
-        const id = leases[at] ?? 0n
+    for await (const kvs of source.pairs(range, { detail: 'values' })) {
+      const leases = kvs.map(({ lease }) => lease)
+      await fetchTtls(ttls, leases, (lease) => source.ttlOf(lease))
+      yield kvs.map(({ key, value }, index): StoredExportRow => {
+        const id = leases[index] ?? 0n
         const lease = id === 0n ? undefined : BigInt.asUintN(64, id).toString(16)
         return { key, value, lease, ttl: ttls.get(id) }
       })
@@ -134,20 +138,20 @@ async function* rowsOf(
   }
 }
 
-const line = (value: Value): string => `${jsonText(value)}\n`
+const toJsonLine = (value: Value): string => `${formatJson(value)}\n`
 
-const layouts: Readonly<Record<Exclude<ExportFormat, 'env'>, () => Promise<Layout>>> = {
+const encoders: Readonly<Record<Exclude<ExportFormat, 'env'>, () => Promise<ExportEncoder>>> = {
   jsonl: async () => ({
-    header: (header) => line({ ...header }),
-    row: (row) => line({ ...row }),
-    end: (end) => line({ end } satisfies StoredExportEnd),
+    header: (header) => toJsonLine({ ...header }),
+    row: (row) => toJsonLine({ ...row }),
+    end: (end) => toJsonLine({ end } satisfies StoredExportEnd),
   }),
   async yaml() {
-    const { yamlText } = await import('../output/yaml.js')
+    const { formatYaml } = await import('../output/yaml.js')
     return {
-      header: (header) => `${yamlText({ ...header })}keys:\n`,
-      row: (row) => yamlText([{ ...row }]),
-      end: (end) => yamlText({ end } satisfies StoredExportEnd),
+      header: (header) => `${formatYaml({ ...header })}keys:\n`,
+      row: (row) => formatYaml([{ ...row }]),
+      end: (end) => formatYaml({ end } satisfies StoredExportEnd),
     }
   },
 }

@@ -1,122 +1,137 @@
 // find [prefix]: the keys at and below a prefix for which every condition holds. Values are only
 // read where a condition is about them.
 
-import { rangesOf } from '../../data/keyspace/level.js'
-import { detailFor, matcher, type Search } from '../../data/keyspace/matches.js'
+import { directoryRanges } from '../../data/keyspace/key-directory.js'
 import { globPattern, type Pattern, regexPattern } from '../../data/keyspace/pattern.js'
-import { type FoundKey, type Order, orders, sorted } from '../../data/keyspace/sorted-keys.js'
-import { Pair } from '../../protocol/etcd/pair.js'
-import { bytes, defineCommand, parseLeaseId, UsageError } from '../framework/context.js'
-import { decodeOptions, decodingFor, keysFlag } from '../framework/decoding.js'
-import { fromHelp, separatorOf, sourceWord, tellEmpty, withSource } from '../framework/sources.js'
-import { count, ValueError } from '../framework/values.js'
+import { createMatcher, requiredDetail, type Search } from '../../data/keyspace/search-filter.js'
+import {
+  type FoundKey,
+  type SortOrder,
+  sortOrders,
+  sortResults,
+} from '../../data/keyspace/sort-results.js'
+import { KeyValueView } from '../../protocol/etcd/key-value-view.js'
+import { argToBytes, defineCommand, parseLeaseId, UsageError } from '../framework/command.js'
+import { decodeOptions, encryptionConfigFlag, loadDecoding } from '../framework/decode-flags.js'
+import { parseSafeInt, ValueError } from '../framework/flag-values.js'
+import {
+  fromFlagHelp,
+  parseSeparator,
+  parseSourceFlag,
+  reportNoKeys,
+  withSource,
+} from '../framework/sources.js'
 import type { Column } from '../output/column.js'
-import type { Decoding } from '../output/decode.js'
+import type { ValueDecoder } from '../output/decode.js'
 import { humanSize } from '../output/numbers.js'
 import type { Batches } from '../output/row-list.js'
 
 export const findCommand = defineCommand({
   isPaged: true,
-  words: (command) =>
+  declareArgs: (command) =>
     command
       .argument('[prefix]')
       .option(
         '--name <glob>',
         'glob for the last name of the key, or for the whole key if the glob has a /',
-        glob,
+        parseGlob,
       )
-      .option('--regex <re>', 'regular expression for a part of the key', regex)
+      .option('--regex <re>', 'regular expression for a part of the key', parseRegex)
       .option('--value <text>', 'text in the value')
-      .option('--value-regex <re>', 'the same as a regular expression', regex)
+      .option('--value-regex <re>', 'the same as a regular expression', parseRegex)
       .option('--text <text>', 'text in the key or the value')
-      .option('--newer-than <rev>', 'changed after this revision', count)
-      .option('--larger <size>', 'value larger than this size: 500, 10k, 1M', sizeOf)
+      .option('--newer-than <rev>', 'changed after this revision', parseSafeInt)
+      .option('--larger <size>', 'value larger than this size: 500, 10k, 1M', parseSizeBytes)
       .option('--lease <id>', 'the key has this lease (hexadecimal; 0: none)')
       .option('-l, --long', 'also print the size of the value and the last revision')
       .option(
         '--sort-by <order>',
         'size (largest first) or revision (newest first); reads all keys before it prints',
-        orderOf,
+        parseSortOrder,
       )
       .option('-0, --null', 'end each key with a NUL byte, for xargs -0', false)
       .option('--decode', 'print decoded values, and search them with --value', false)
-      .option(...keysFlag)
-      .option('--from <source>', fromHelp, sourceWord)
+      .option(...encryptionConfigFlag)
+      .option('--from <source>', fromFlagHelp, parseSourceFlag)
       .option('--separator <string>', 'separator between names', '/'),
   options(flags, args) {
     const [prefix = '', ...rest] = args
     if (rest.length > 0) throw new UsageError('find takes one prefix')
     const { name, value, newerThan, larger: largerThan, lease, from } = flags
-    const separator = separatorOf(flags.separator)
-    const isWhole = name?.text.includes(flags.separator)
+    const separator = parseSeparator(flags.separator)
+    const globMatchesWholeKey = name?.text.includes(flags.separator)
     const search: Search = {
-      ...{ newerThan, largerThan, separator, valueRegex: flags.valueRegex },
-      name: isWhole ? undefined : name?.pattern,
-      regexes: [isWhole ? name?.pattern : undefined, flags.regex].filter(
-        (one) => one !== undefined,
+      newerThan,
+      largerThan,
+      separator,
+      valueRegex: flags.valueRegex,
+      name: globMatchesWholeKey ? undefined : name?.pattern,
+      regexes: [globMatchesWholeKey ? name?.pattern : undefined, flags.regex].filter(
+        (candidate) => candidate !== undefined,
       ),
-      value: value === undefined ? undefined : bytes(value),
-      text: flags.text === undefined ? undefined : bytes(flags.text),
+      value: value === undefined ? undefined : argToBytes(value),
+      text: flags.text === undefined ? undefined : argToBytes(flags.text),
       lease: lease === undefined ? undefined : parseLeaseId(lease),
     }
-    const level = { prefix: bytes(prefix), separator }
+    const directory = { prefix: argToBytes(prefix), separator }
     const { null: endsWithNul, long: isLong = false, sortBy: order } = flags
-    return { level, search, endsWithNul, ...decodeOptions(flags), isLong, from, order }
+    return { level: directory, search, endsWithNul, ...decodeOptions(flags), isLong, from, order }
   },
   async run(ctx, options) {
-    const { level, endsWithNul, isLong, order } = options
-    const decoding = await decodingFor(ctx.files, options)
-    let unreadCount = 0
-    const unread = (): number => unreadCount++
-    const read: Search['read'] = decoding && ((value, key) => decoding.text(value, key, unread))
+    const { level: directory, endsWithNul, isLong, order } = options
+    const decoding = await loadDecoding(ctx.files, options)
+    let unreadableCount = 0
+    const onUnreadable = (): number => unreadableCount++
+    const read: Search['read'] =
+      decoding && ((value, key) => decoding.text(value, key, onUnreadable))
     const search = { ...options.search, read }
-    const shown = [
+    const outputColumns = [
       ...columns,
       ...(isLong ? [sizeColumn] : []),
       ...(decoding === undefined ? [] : [valueColumn(decoding)]),
     ]
     await withSource(ctx, options.from, async (source) => {
-      if (source.level !== undefined && search.newerThan !== undefined) {
+      if (source.directory !== undefined && search.newerThan !== undefined) {
         throw new UsageError(`${source.name} is an export: it has no revisions for --newer-than`, 1)
       }
       let isEmpty = true
       const detail =
-        decoding === undefined ? detailFor(search, isLong || order === 'size') : 'values'
-      const matches = matcher(search)
-      const isWanted = (pair: Pair): boolean => {
+        decoding === undefined ? requiredDetail(search, isLong || order === 'size') : 'values'
+      const matches = createMatcher(search)
+      const isWanted = (kv: KeyValueView): boolean => {
         isEmpty = false
-        return matches(pair)
+        return matches(kv)
       }
-      async function* found(): AsyncGenerator<Iterable<Pair>> {
-        for (const range of rangesOf(level)) {
+      async function* matchingKeys(): AsyncGenerator<Iterable<KeyValueView>> {
+        for (const range of directoryRanges(directory)) {
           const options = { detail, isWanted }
-          yield* source.passingPairs?.(range, options) ?? source.pairs(range, options)
+          yield* source.transientPairs?.(range, options) ?? source.pairs(range, options)
         }
       }
       const rows: Batches<FoundKey> =
         order === undefined
-          ? found()
-          : [await sorted(found(), { order, withValues: decoding !== undefined })]
-      await ctx.printRows(shown, rows, (out, pair) => {
-        if (isLong) out.text(figures(pair))
-        if (endsWithNul) out.bytes(pair.key).text('\0')
-        else if (pair instanceof Pair) out.lineOf(pair.bytes, pair.keyFrom, pair.keyTo)
-        else out.line(pair.key)
-        if (decoding !== undefined && !endsWithNul) out.valueLine(pair)
+          ? matchingKeys()
+          : [await sortResults(matchingKeys(), { order, withValues: decoding !== undefined })]
+      await ctx.printRows(outputColumns, rows, (out, kv) => {
+        if (isLong) out.text(formatSizeAndRevision(kv))
+        if (endsWithNul) out.bytes(kv.key).text('\0')
+        else if (kv instanceof KeyValueView) out.lineFromRange(kv.bytes, kv.keyFrom, kv.keyTo)
+        else out.line(kv.key)
+        if (decoding !== undefined && !endsWithNul) out.valueLine(kv)
       })
-      if (isEmpty) await tellEmpty(ctx, source, level)
-      if (unreadCount > 0) {
-        const values = unreadCount === 1 ? '1 value is' : `${unreadCount} values are`
+      if (isEmpty) await reportNoKeys(ctx, source, directory)
+      if (unreadableCount > 0) {
+        const values = unreadableCount === 1 ? '1 value is' : `${unreadableCount} values are`
         ctx.warn(`${values} encrypted or damaged, so they may match or not\n`)
       }
     })
   },
 })
 
-const glob = (text: string) => ({ text, pattern: compiled(globPattern, text) })
-const regex = (text: string): Pattern => compiled(regexPattern, text)
+const parseGlob = (text: string) => ({ text, pattern: compilePattern(globPattern, text) })
+const parseRegex = (text: string): Pattern => compilePattern(regexPattern, text)
 
-function compiled(compile: (text: string) => Pattern, text: string): Pattern {
+function compilePattern(compile: (text: string) => Pattern, text: string): Pattern {
   try {
     return compile(text)
   } catch (error) {
@@ -125,16 +140,16 @@ function compiled(compile: (text: string) => Pattern, text: string): Pattern {
   }
 }
 
-function orderOf(text: string): Order {
-  const order = orders.find((one) => one === text)
+function parseSortOrder(text: string): SortOrder {
+  const order = sortOrders.find((candidate) => candidate === text)
   if (order !== undefined) return order
-  throw new ValueError(`must be one of ${orders.join(', ')}`)
+  throw new ValueError(`must be one of ${sortOrders.join(', ')}`)
 }
 
 const units: Readonly<Record<string, number>> = { '': 1, k: 1e3, m: 1e6, g: 1e9 }
 
 /** As sizes are printed: 10k is 10,000 bytes, 10Ki is 10,240. */
-export function sizeOf(text: string): number {
+export function parseSizeBytes(text: string): number {
   const [, digits, unit = '', binary] = /^(\d+(?:\.\d+)?)\s*([kmg]?)(i?)b?$/i.exec(text) ?? []
   if (digits === undefined) throw new ValueError('a size is a number, such as 500, 10k or 1M')
   const factor = units[unit.toLowerCase()] ?? 1
@@ -142,7 +157,7 @@ export function sizeOf(text: string): number {
 }
 
 const columns: readonly Column<FoundKey>[] = [
-  { name: 'key', isLeft: true, value: ({ key }) => key },
+  { name: 'key', isLeftAligned: true, value: ({ key }) => key },
   // An export has none.
   { name: 'createRevision', value: ({ createRevision }) => createRevision || undefined },
   { name: 'modRevision', value: ({ modRevision }) => modRevision || undefined },
@@ -155,11 +170,11 @@ const sizeColumn: Column<FoundKey> = {
   cell: ({ valueSize }) => humanSize(valueSize),
 }
 
-const valueColumn = ({ decode }: Decoding): Column<FoundKey> => ({
+const valueColumn = ({ decode }: ValueDecoder): Column<FoundKey> => ({
   name: 'value',
-  isLeft: true,
+  isLeftAligned: true,
   value: ({ key, value }) => decode(value, key) ?? value,
 })
 
-const figures = ({ valueSize, modRevision }: FoundKey): string =>
+const formatSizeAndRevision = ({ valueSize, modRevision }: FoundKey): string =>
   `${humanSize(valueSize).padStart(8)} ${String(modRevision || '').padStart(10)}  `

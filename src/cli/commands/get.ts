@@ -5,21 +5,21 @@
 import type { CallOptions } from '../../connection/calls.js'
 import type { Connection } from '../../connection/connect.js'
 import { type DeepPartial, type RangeRequest, RangeResponse } from '../../protocol/etcd/gen/rpc.js'
-import { fieldAt, rangeTag } from '../../protocol/etcd/wire.js'
+import { locateField, rangeTag } from '../../protocol/etcd/wire.js'
 import {
   type CommandContext,
   decodeHelp,
   defineCommand,
   goQuote,
   UsageError,
-} from '../framework/context.js'
-import { decodeOptions, keysFlag } from '../framework/decoding.js'
-import type { Declaration, FlagsOf } from '../framework/parse.js'
-import { checkRangeFlags, keyRange } from '../framework/ranges.js'
-import { int64 } from '../framework/values.js'
+} from '../framework/command.js'
+import { decodeOptions, encryptionConfigFlag } from '../framework/decode-flags.js'
+import { parseInt64 } from '../framework/flag-values.js'
+import type { ArgsDeclaration, FlagsOf } from '../framework/parse.js'
+import { checkRangeFlags, keyRangeFromArgs } from '../framework/range-flags.js'
 import { beginsWithHeader, isRowFormat } from '../output/result.js'
 
-export type GetFlags = FlagsOf<typeof words>
+export type GetFlags = FlagsOf<typeof declareArgs>
 
 export interface GetOptions {
   request: DeepPartial<RangeRequest>
@@ -31,27 +31,42 @@ export interface GetOptions {
   snapshot: string | undefined
 }
 
-const words = (command: Declaration) =>
+const declareArgs = (command: ArgsDeclaration) =>
   command
     .argument('<key>')
     .argument('[range_end]')
     .option('--consistency <string>', 'l: linearizable, s: serializable', 'l')
     .option('--order <string>', 'ASCEND or DESCEND', '')
     .option('--sort-by <string>', 'CREATE, KEY, MODIFY, VALUE or VERSION', '')
-    .option('--limit <int>', 'most keys to print; 0: all of them', int64, 0n)
+    .option('--limit <int>', 'most keys to print; 0: all of them', parseInt64, 0n)
     .option('--prefix', 'all keys that begin with the key', false)
     .option('--from-key', 'all keys from the key on', false)
-    .option('--rev <int>', 'the keys as they were at this revision', int64, 0n)
+    .option('--rev <int>', 'the keys as they were at this revision', parseInt64, 0n)
     .option('--keys-only', 'print no values', false)
     .option('--count-only', 'print only the number of keys', false)
     .option('--print-value-only', 'print only values (simple format)', false)
-    .option('--min-create-rev <int>', 'only keys created at this revision or later', int64, 0n)
-    .option('--max-create-rev <int>', 'only keys created at this revision or earlier', int64, 0n)
-    .option('--min-mod-rev <int>', 'only keys changed last at this revision or later', int64, 0n)
-    .option('--max-mod-rev <int>', 'only keys changed last at this revision or earlier', int64, 0n)
+    .option('--min-create-rev <int>', 'only keys created at this revision or later', parseInt64, 0n)
+    .option(
+      '--max-create-rev <int>',
+      'only keys created at this revision or earlier',
+      parseInt64,
+      0n,
+    )
+    .option(
+      '--min-mod-rev <int>',
+      'only keys changed last at this revision or later',
+      parseInt64,
+      0n,
+    )
+    .option(
+      '--max-mod-rev <int>',
+      'only keys changed last at this revision or earlier',
+      parseInt64,
+      0n,
+    )
     .option('--stream', 'ask the server for the answer in pieces', false)
     .option('--decode', decodeHelp, false)
-    .option(...keysFlag)
+    .option(...encryptionConfigFlag)
     .option(
       '--snapshot <file>',
       'look into this snapshot file or backup instead of asking a server',
@@ -59,22 +74,22 @@ const words = (command: Declaration) =>
     )
 
 export const getCommand = defineCommand({
-  words,
+  declareArgs,
   options: getOptions,
   async run(ctx, options) {
     const { request, valuesOnly, countOnly } = options
-    const asked = { valuesOnly, countOnly, keysOnly: request.keys_only === true }
+    const printOptions = { valuesOnly, countOnly, keysOnly: request.keys_only === true }
     let isEmpty = true
-    async function* seen(): AsyncGenerator<Buffer> {
-      for await (const message of answered(ctx, options)) {
+    async function* trackedMessages(): AsyncGenerator<Buffer> {
+      for await (const message of responseMessages(ctx, options)) {
         yield message
-        isEmpty &&= !hasPairs(message)
+        isEmpty &&= !hasKeyValues(message)
       }
     }
-    await ctx.printRange(seen(), asked)
-    const isSilent =
+    await ctx.printRange(trackedMessages(), printOptions)
+    const printedNothing =
       isEmpty && ctx.program === 'tsctl' && /^(simple|table)$/.test(ctx.globals.writeOut)
-    if (!isSilent || ctx.stderr.isTTY !== true) return
+    if (!printedNothing || ctx.stderr.isTTY !== true) return
     // Nothing is what a script expects. A person may wonder.
     const { key = Buffer.alloc(0), range_end: end = Buffer.alloc(0) } = request
     const name = goQuote(String(key))
@@ -85,23 +100,23 @@ export const getCommand = defineCommand({
 export function getOptions(flags: GetFlags, args: readonly string[]): GetOptions {
   const [key, end] = args
   if (key === undefined) {
-    const problem = 'get command needs one argument as key and an optional argument as range_end'
-    throw new UsageError(problem)
+    const message = 'get command needs one argument as key and an optional argument as range_end'
+    throw new UsageError(message)
   }
   checkRangeFlags(flags)
   decodeOptions(flags) // the format follows them
   if (flags.keysOnly && flags.countOnly) {
-    const problem = '`--keys-only` and `--count-only` cannot be set at the same time, choose one'
-    throw new UsageError(problem)
+    const message = '`--keys-only` and `--count-only` cannot be set at the same time, choose one'
+    throw new UsageError(message)
   }
   const serializable = isSerializable(flags.consistency)
-  const range = keyRange(flags, key, end)
+  const range = keyRangeFromArgs(flags, key, end)
   const request = {
     ...range,
     serializable,
-    ...sorting(flags),
+    ...sortFields(flags),
     limit: String(flags.limit),
-    revision: positive(flags.rev),
+    revision: revisionOrZero(flags.rev),
     keys_only: flags.keysOnly,
     count_only: flags.countOnly,
     ...revisionFilters(flags),
@@ -117,13 +132,13 @@ function isSerializable(consistency: string): boolean {
   throw new UsageError(`unknown consistency flag "${consistency}"`, 4)
 }
 
-const orders = new Map([
+const sortOrders = new Map([
   ['', 0],
   ['ASCEND', 1],
   ['DESCEND', 2],
 ] as const)
 
-const targets = new Map([
+const sortTargets = new Map([
   ['', 0],
   ['KEY', 0],
   ['VERSION', 1],
@@ -132,10 +147,10 @@ const targets = new Map([
   ['VALUE', 4],
 ] as const)
 
-function sorting({ order, sortBy }: GetFlags): Pick<RangeRequest, 'sort_order' | 'sort_target'> {
-  const sortOrder = lookup(orders, order)
+function sortFields({ order, sortBy }: GetFlags): Pick<RangeRequest, 'sort_order' | 'sort_target'> {
+  const sortOrder = lookup(sortOrders, order)
   if (sortOrder === undefined) throw new UsageError(`bad sort order ${order}`, 4)
-  const target = lookup(targets, sortBy)
+  const target = lookup(sortTargets, sortBy)
   if (target === undefined) throw new UsageError(`bad sort target ${sortBy}`, 4)
   // Keys ascend by themselves: saying so would only make the server sort once more.
   return { sort_target: target, sort_order: target === 0 && sortOrder === 1 ? 0 : sortOrder }
@@ -150,10 +165,10 @@ function revisionFilters(flags: GetFlags): DeepPartial<RangeRequest> {
   checkRevisions('CreateRev', minCreateRev, maxCreateRev)
   checkRevisions('ModRev', minModRev, maxModRev)
   return {
-    min_create_revision: positive(minCreateRev),
-    max_create_revision: positive(maxCreateRev),
-    min_mod_revision: positive(minModRev),
-    max_mod_revision: positive(maxModRev),
+    min_create_revision: revisionOrZero(minCreateRev),
+    max_create_revision: revisionOrZero(maxCreateRev),
+    min_mod_revision: revisionOrZero(minModRev),
+    max_mod_revision: revisionOrZero(maxModRev),
   }
 }
 
@@ -164,69 +179,76 @@ function checkRevisions(name: string, min: bigint, max: bigint): void {
 }
 
 /** A revision that is not positive is none. */
-const positive = (revision: bigint): string => (revision > 0n ? String(revision) : '0')
+const revisionOrZero = (revision: bigint): string => (revision > 0n ? String(revision) : '0')
 
-function hasPairs(message: Buffer): boolean {
+function hasKeyValues(message: Buffer): boolean {
   const field = { tag: 0, from: 0, to: 0 }
-  for (let at = 0; at < message.length; at = field.to) {
-    fieldAt(message, at, message.length, field)
+  for (let offset = 0; offset < message.length; offset = field.to) {
+    locateField(message, offset, message.length, field)
     if (field.tag === rangeTag.kvs) return true
   }
   return false
 }
 
 /** The answer, in one message or in many. Whether it can be printed is seen when it is there. */
-async function* answered(ctx: CommandContext, options: GetOptions): AsyncGenerator<Buffer> {
-  for await (const message of await messages(ctx, options)) {
+async function* responseMessages(ctx: CommandContext, options: GetOptions): AsyncGenerator<Buffer> {
+  for await (const message of await fetchMessages(ctx, options)) {
     checkFormat(ctx, options)
     yield message
   }
 }
 
-async function messages(
+async function fetchMessages(
   ctx: CommandContext,
   { request, snapshot, stream }: GetOptions,
 ): Promise<AsyncIterable<Buffer> | Iterable<Buffer>> {
   if (snapshot !== undefined) {
-    const { backupRecords, backupWord } = await import('../../data/keyspace/saved-file.js')
-    const { recordsRangePieces, snapshotRangePieces } = await import('../../data/snapshot/range.js')
-    const word = await backupWord(snapshot, ctx)
-    if (word !== undefined) return recordsRangePieces(await backupRecords(word, ctx), request)
-    return snapshotRangePieces(snapshot, request, { files: ctx.files })
+    const { openBackupRecords, parseBackupSpec } = await import(
+      '../../data/keyspace/save-source.js'
+    )
+    const { recordsRangeChunks, snapshotRangeChunks } = await import('../../data/snapshot/range.js')
+    const backupSpec = await parseBackupSpec(snapshot, ctx)
+    if (backupSpec !== undefined)
+      return recordsRangeChunks(await openBackupRecords(backupSpec, ctx), request)
+    return snapshotRangeChunks(snapshot, request, { files: ctx.files })
   }
   const budget = ctx.commandBudget()
   const connection = await ctx.connect()
   if (!stream) return [await connection.rangeRaw(request, budget())]
   if (!beginsWithHeader(ctx.globals.writeOut)) return connection.rangeStream(request, budget())
-  return headerFirst(connection, request, budget())
+  return streamWithHeaderFirst(connection, request, budget())
 }
 
 /**
  * A stream has its header at the end. It is asked for beforehand, and the stream for the revision
  * that it names, so that the two belong together.
  */
-async function* headerFirst(
+async function* streamWithHeaderFirst(
   connection: Connection,
   request: DeepPartial<RangeRequest>,
-  call: CallOptions,
+  callOptions: CallOptions,
 ): AsyncGenerator<Buffer> {
   const { key = Buffer.alloc(0), serializable = false } = request
-  const { header } = await connection.kv.range({ key, serializable, count_only: true }, call)
-  const isNow = request.revision === '0'
-  const at = isNow ? { ...request, revision: header?.revision ?? '0' } : request
-  let head = Buffer.from(RangeResponse.encode(RangeResponse.fromPartial({ header })).finish())
-  for await (const piece of connection.rangeStream(at, call)) {
-    if (head.length > 0) yield head
-    head = Buffer.alloc(0)
-    yield withoutHeader(piece)
+  const { header } = await connection.kv.range({ key, serializable, count_only: true }, callOptions)
+  const isLatestRevision = request.revision === '0'
+  const pinnedRequest = isLatestRevision
+    ? { ...request, revision: header?.revision ?? '0' }
+    : request
+  let encodedHeader = Buffer.from(
+    RangeResponse.encode(RangeResponse.fromPartial({ header })).finish(),
+  )
+  for await (const chunk of connection.rangeStream(pinnedRequest, callOptions)) {
+    if (encodedHeader.length > 0) yield encodedHeader
+    encodedHeader = Buffer.alloc(0)
+    yield withoutHeader(chunk)
   }
 }
 
 function withoutHeader(message: Buffer): Buffer {
   if (message.length === 0) return message
-  const first = { tag: 0, from: 0, to: 0 }
-  fieldAt(message, 0, message.length, first)
-  return first.tag === rangeTag.header ? message.subarray(first.to) : message
+  const firstField = { tag: 0, from: 0, to: 0 }
+  locateField(message, 0, message.length, firstField)
+  return firstField.tag === rangeTag.header ? message.subarray(firstField.to) : message
 }
 
 /** As late as in etcdctl: after the answer. */

@@ -8,8 +8,8 @@ import {
   defineGroup,
   parseLeaseId,
   UsageError,
-} from '../framework/context.js'
-import { decimal, ValueError } from '../framework/values.js'
+} from '../framework/command.js'
+import { parseDecimalInt64, ValueError } from '../framework/flag-values.js'
 
 interface LeaseOptions {
   /** Decimal. */
@@ -17,9 +17,9 @@ interface LeaseOptions {
 }
 
 /** The only positional of most lease commands. */
-function leaseOptions(args: readonly string[], complaint: string): LeaseOptions {
+function leaseOptions(args: readonly string[], usageMessage: string): LeaseOptions {
   const [id, ...rest] = args
-  if (id === undefined || rest.length > 0) throw new UsageError(complaint)
+  if (id === undefined || rest.length > 0) throw new UsageError(usageMessage)
   return { leaseId: parseLeaseId(id).toString() }
 }
 
@@ -29,7 +29,7 @@ export function grantOptions(args: readonly string[]): { ttlSeconds: string } {
     throw new UsageError('lease grant command needs TTL argument')
   }
   try {
-    return { ttlSeconds: decimal(ttl).toString() }
+    return { ttlSeconds: parseDecimalInt64(ttl).toString() }
   } catch (error) {
     if (!(error instanceof ValueError)) throw error
     throw new UsageError(`bad TTL (${error.message})`)
@@ -37,12 +37,12 @@ export function grantOptions(args: readonly string[]): { ttlSeconds: string } {
 }
 
 const grant = defineCommand({
-  words: (command) => command.argument('<ttl>'),
+  declareArgs: (command) => command.argument('<ttl>'),
   options: (_flags, args) => grantOptions(args),
   async run(ctx, { ttlSeconds }) {
     const budget = ctx.commandBudget()
     const { lease } = await ctx.connect()
-    const response = await called('failed to grant lease', () =>
+    const response = await withErrorPrefix('failed to grant lease', () =>
       lease.leaseGrant({ TTL: ttlSeconds }, budget()),
     )
     await ctx.print({ kind: 'leaseGrant', response })
@@ -50,12 +50,12 @@ const grant = defineCommand({
 })
 
 const revoke = defineCommand({
-  words: (command) => command.argument('<leaseID>'),
+  declareArgs: (command) => command.argument('<leaseID>'),
   options: (_flags, args) => leaseOptions(args, 'lease revoke command needs 1 argument'),
   async run(ctx, { leaseId }) {
     const budget = ctx.commandBudget()
     const { lease } = await ctx.connect()
-    const response = await called('failed to revoke lease', () =>
+    const response = await withErrorPrefix('failed to revoke lease', () =>
       lease.leaseRevoke({ ID: leaseId }, budget()),
     )
     await ctx.print({ kind: 'leaseRevoke', response, leaseId })
@@ -63,23 +63,23 @@ const revoke = defineCommand({
 })
 
 /** etcdctl puts its own words before the server's for these two. */
-async function called<T>(what: string, call: () => Promise<T>): Promise<T> {
+async function withErrorPrefix<T>(prefix: string, call: () => Promise<T>): Promise<T> {
   try {
     return await call()
   } catch (error) {
-    throw new CommandError(`${what} (${(error as Error).message})`, { exitCode: 1, cause: error })
+    throw new CommandError(`${prefix} (${(error as Error).message})`, { exitCode: 1, cause: error })
   }
 }
 
 const timeToLive = defineCommand({
-  words: (command) =>
+  declareArgs: (command) =>
     command.argument('<leaseID>').option('--keys', 'print the keys attached to the lease', false),
   options: ({ keys }: { keys: boolean }, args) => ({
     ...leaseOptions(args, 'lease timetolive command needs lease ID as argument'),
     keys,
   }),
   async run(ctx, { leaseId, keys }) {
-    const response = await asked(ctx, ({ lease }, options) =>
+    const response = await connectAndCall(ctx, ({ lease }, options) =>
       lease.leaseTimeToLive({ ID: leaseId, keys }, options),
     )
     await ctx.print({ kind: 'leaseTimeToLive', response, withKeys: keys })
@@ -89,19 +89,19 @@ const timeToLive = defineCommand({
 const list = defineCommand({
   options: () => undefined,
   async run(ctx) {
-    const response = await asked(ctx, ({ lease }, options) => lease.leaseLeases(options))
+    const response = await connectAndCall(ctx, ({ lease }, options) => lease.leaseLeases(options))
     await ctx.print({ kind: 'leaseList', response })
   },
 })
 
 /** A question whose failure counts as one of the connection. */
-async function asked<T>(
+async function connectAndCall<T>(
   ctx: CommandContext,
-  ask: (connection: Connection, options: { deadlineMs: number }) => Promise<T>,
+  call: (connection: Connection, options: { deadlineMs: number }) => Promise<T>,
 ): Promise<T> {
   const connection = await ctx.connect()
   try {
-    return await ask(connection, ctx.commandBudget()())
+    return await call(connection, ctx.commandBudget()())
   } catch (error) {
     throw new CommandError((error as Error).message, { exitCode: 2, cause: error })
   }
@@ -112,7 +112,7 @@ interface KeepAliveOptions extends LeaseOptions {
 }
 
 const keepAlive = defineCommand({
-  words: (command) =>
+  declareArgs: (command) =>
     command.argument('<leaseID>').option('--once', 'renew the lease once and exit', false),
   options: ({ once }: { once: boolean }, args): KeepAliveOptions => ({
     ...leaseOptions(args, 'lease keep-alive command needs lease ID as argument'),
@@ -122,15 +122,15 @@ const keepAlive = defineCommand({
 })
 
 /** As many as Go's client holds back. */
-const unreadLinesMax = 16
+const pendingLinesMax = 16
 
 /** A lease that is gone ends the command well, unless one renewal was all that was asked for. */
 async function runKeepAlive(ctx: CommandContext, { leaseId, once }: KeepAliveOptions) {
   if (once) {
-    const response = await asked(ctx, async (connection, { deadlineMs }) => {
+    const response = await connectAndCall(ctx, async (connection, { deadlineMs }) => {
       const options = { once, deadlineMs, signal: ctx.signal }
-      for await (const answer of connection.keepAlive(leaseId, options)) {
-        return answer
+      for await (const renewal of connection.keepAlive(leaseId, options)) {
+        return renewal
       }
       return undefined
     })
@@ -138,16 +138,16 @@ async function runKeepAlive(ctx: CommandContext, { leaseId, once }: KeepAliveOpt
     return
   }
   const connection = await ctx.connect()
-  let unreadCount = 0
+  let pendingCount = 0
   for await (const response of connection.keepAlive(leaseId, { signal: ctx.signal })) {
     // The lease must not wait for a reader: lines are left out until there is room again. When
     // nothing can be written any more, ctx.signal ends the loop, and main says why.
-    if (unreadCount >= unreadLinesMax) continue
-    unreadCount++
-    const taken = () => {
-      unreadCount--
+    if (pendingCount >= pendingLinesMax) continue
+    pendingCount++
+    const onWritten = () => {
+      pendingCount--
     }
-    ctx.print({ kind: 'leaseKeepAlive', response }).then(taken, () => undefined)
+    ctx.print({ kind: 'leaseKeepAlive', response }).then(onWritten, () => undefined)
   }
   if (!ctx.signal.aborted) await ctx.print({ kind: 'leaseKeepAliveEnd', leaseId })
 }

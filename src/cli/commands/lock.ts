@@ -2,26 +2,32 @@
 // runs. The lock is a key below its name, bound to a lease that is kept alive meanwhile; etcdctl
 // and Go programs exclude us and are excluded by us.
 
-import { type Mutex, newMutex } from '../../connection/concurrency/lease-queue.js'
+import { createMutex, type Mutex } from '../../connection/concurrency/lease-queue.js'
 import {
+  defaultSessionTtlSeconds,
   openSession,
   type Session,
-  sessionTtlSecondsDefault,
 } from '../../connection/concurrency/session.js'
 import type { Connection } from '../../connection/connect.js'
-import { type Child, type Ending, failureText, passOn, startChild } from '../framework/child.js'
 import {
-  argument,
-  bytes,
+  type Child,
+  type ChildExit,
+  describeChildFailure,
+  forwardSignal,
+  startChild,
+} from '../framework/child-process.js'
+import {
+  argToBytes,
+  bytesToArg,
   type CommandContext,
   CommandError,
   defineCommand,
   goQuote,
   UsageError,
-} from '../framework/context.js'
-import { anyAborted, catchInterrupts, type Interrupts } from '../framework/interrupts.js'
-import { count } from '../framework/values.js'
-import { sayWaiting } from '../framework/waiting.js'
+} from '../framework/command.js'
+import { parseSafeInt } from '../framework/flag-values.js'
+import { catchInterrupts, type InterruptHandler, waitForAbort } from '../framework/interrupts.js'
+import { scheduleWaitingNotice } from '../framework/waiting-notice.js'
 
 export interface LockOptions {
   name: string
@@ -32,33 +38,33 @@ export interface LockOptions {
 }
 
 export const lockCommand = defineCommand({
-  words: (command) =>
+  declareArgs: (command) =>
     command
       .argument('<lockname>')
       .argument('[exec-command arg1 arg2 ...]')
-      .option('--ttl <int>', 'seconds that the lock outlives its holder', count, 10),
+      .option('--ttl <int>', 'seconds that the lock outlives its holder', parseSafeInt, 10),
   options: lockOptions,
   async run(ctx, options) {
     const { name, command, ttlSeconds } = options
     const connection = await ctx.connect()
     if (ttlSeconds <= 0) {
-      ctx.warn(`--ttl=${ttlSeconds} is not positive: ${sessionTtlSecondsDefault} is used instead\n`)
+      ctx.warn(`--ttl=${ttlSeconds} is not positive: ${defaultSessionTtlSeconds} is used instead\n`)
     }
     const session = await openSession(
       connection,
-      ttlSeconds > 0 ? ttlSeconds : sessionTtlSecondsDefault,
+      ttlSeconds > 0 ? ttlSeconds : defaultSessionTtlSeconds,
     )
     const interrupts = catchInterrupts(ctx)
-    const mutex = newMutex(connection, session, bytes(name))
-    const held = { connection, session, mutex, interrupts }
-    const stopSaying = sayWaiting(ctx, `waiting for the lock ${goQuote(name)}`)
+    const mutex = createMutex(connection, session, argToBytes(name))
+    const lockState = { connection, session, mutex, interrupts }
+    const cancelWaitingNotice = scheduleWaitingNotice(ctx, `waiting for the lock ${goQuote(name)}`)
     try {
-      const header = await orGivenBack(ctx, held, () => mutex.lock(interrupts.signal)).finally(
-        stopSaying,
-      )
+      const header = await unlockOnFailure(ctx, lockState, () =>
+        mutex.lock(interrupts.signal),
+      ).finally(cancelWaitingNotice)
       const revision = header?.revision ?? '0'
-      if (command.length > 0) await runLocked(ctx, held, { command, revision })
-      else await holdLock(ctx, held)
+      if (command.length > 0) await runLocked(ctx, lockState, { command, revision })
+      else await holdLock(ctx, lockState)
     } finally {
       interrupts.stop()
       await session.close()
@@ -74,17 +80,17 @@ export function lockOptions({ ttl }: { ttl: number }, args: readonly string[]): 
   return { name, command, ttlSeconds: ttl }
 }
 
-interface Held {
+interface LockState {
   connection: Connection
   session: Session
   mutex: Mutex
-  interrupts: Interrupts
+  interrupts: InterruptHandler
 }
 
 /** Gives the key back when the work fails; if that fails too, the lease takes the key away. */
-async function orGivenBack<T>(
+async function unlockOnFailure<T>(
   ctx: CommandContext,
-  { mutex, session }: Held,
+  { mutex, session }: LockState,
   work: () => Promise<T>,
 ): Promise<T> {
   try {
@@ -95,54 +101,58 @@ async function orGivenBack<T>(
   }
 }
 
-async function holdLock(ctx: CommandContext, held: Held): Promise<void> {
-  const { connection, session, mutex, interrupts } = held
-  await orGivenBack(ctx, held, async () => {
+async function holdLock(ctx: CommandContext, lockState: LockState): Promise<void> {
+  const { connection, session, mutex, interrupts } = lockState
+  await unlockOnFailure(ctx, lockState, async () => {
     const response = await connection.kv.range({ key: mutex.key })
     if (response.kvs.length === 0) throw new CommandError('lock lost on init', { exitCode: 1 })
     await ctx.print({ kind: 'get', response })
   })
-  await anyAborted(interrupts.signal, session.lost)
+  await waitForAbort(interrupts.signal, session.lost)
   if (!interrupts.signal.aborted) throw sessionExpired()
   await mutex.unlock(ctx.commandBudget()())
 }
 
 async function runLocked(
   ctx: CommandContext,
-  { session, mutex, interrupts }: Held,
+  { session, mutex, interrupts }: LockState,
   { command, revision }: { command: readonly string[]; revision: string },
 ): Promise<void> {
   // A variable that is there already wins, as in etcdctl.
-  const env = { ETCD_LOCK_KEY: argument(mutex.key), ETCD_LOCK_REV: revision, ...ctx.env }
+  const env = { ETCD_LOCK_KEY: bytesToArg(mutex.key), ETCD_LOCK_REV: revision, ...ctx.env }
   const child = startChild(command, env)
-  interrupts.handOver((signal) => passOn(signal, child, ctx))
-  const ending = await endedInTime(ctx, child, session)
+  interrupts.redirectTo((signal) => forwardSignal(signal, child, ctx))
+  const exitStatus = await waitForChild(ctx, child, session)
   if (session.lost.aborted) throw sessionExpired()
-  const unlocked = mutex.unlock(ctx.commandBudget()())
-  const failure = failureText(ending)
-  if (failure === undefined) return unlocked
-  await unlocked.catch(() => undefined)
-  throw new CommandError(failure, { exitCode: exitCodeOf(ending) })
+  const unlockPromise = mutex.unlock(ctx.commandBudget()())
+  const failure = describeChildFailure(exitStatus)
+  if (failure === undefined) return unlockPromise
+  await unlockPromise.catch(() => undefined)
+  throw new CommandError(failure, { exitCode: exitCodeOf(exitStatus) })
 }
 
 /** Between the request to end and the end by force, when the lock is not ours any more. */
 const graceMs = 2000
 
 /** How the child ended. It is made to when the session is lost: somebody else may hold the lock. */
-async function endedInTime(ctx: CommandContext, child: Child, { lost }: Session): Promise<Ending> {
-  const ended = new AbortController()
-  const ending = child.ending.finally(() => ended.abort())
-  await anyAborted(ended.signal, lost)
-  if (!lost.aborted || ended.signal.aborted) return ending
+async function waitForChild(
+  ctx: CommandContext,
+  child: Child,
+  { lost }: Session,
+): Promise<ChildExit> {
+  const childExited = new AbortController()
+  const exitStatus = child.exited.finally(() => childExited.abort())
+  await waitForAbort(childExited.signal, lost)
+  if (!lost.aborted || childExited.signal.aborted) return exitStatus
   child.kill('SIGTERM')
   const timer = ctx.clock.after(graceMs, () => child.kill('SIGKILL'))
-  return ending.finally(() => timer.cancel())
+  return exitStatus.finally(() => timer.cancel())
 }
 
 /** Of a command that failed. A signal leaves no code of its own. */
-function exitCodeOf(ending: Ending): number {
-  if (ending.kind === 'exit') return ending.code
-  return ending.kind === 'signal' ? 255 : 1
+function exitCodeOf(exitStatus: ChildExit): number {
+  if (exitStatus.kind === 'exit') return exitStatus.code
+  return exitStatus.kind === 'signal' ? 255 : 1
 }
 
 const sessionExpired = (): CommandError => new CommandError('session expired', { exitCode: 1 })

@@ -1,62 +1,75 @@
 // ls [prefix]: the names one level below a prefix, as a file system has them. It looks at few keys
 // of each name, however many there are.
 
-import { type Name, namesOf } from '../../data/keyspace/names.js'
+import { type DirectoryEntry, listDirectory } from '../../data/keyspace/list-directory.js'
 import type { Source } from '../../data/keyspace/source.js'
-import { bytes, defineCommand, UsageError } from '../framework/context.js'
-import { fromHelp, separatorOf, sourceWord, tellEmpty, withSource } from '../framework/sources.js'
-import { count } from '../framework/values.js'
+import { argToBytes, defineCommand, UsageError } from '../framework/command.js'
+import { parseSafeInt } from '../framework/flag-values.js'
+import {
+  fromFlagHelp,
+  parseSeparator,
+  parseSourceFlag,
+  reportNoKeys,
+  withSource,
+} from '../framework/sources.js'
 import type { Column } from '../output/column.js'
 
-interface Row extends Name {
+interface ListingRow extends DirectoryEntry {
   keyCount?: number
 }
 
 export const lsCommand = defineCommand({
-  words: (command) =>
+  declareArgs: (command) =>
     command
       .argument('[prefix]')
       .option('-l, --long', 'also print the number of keys of each name', false)
-      .option('--depth <int>', 'print this many levels of names, as a tree', count, 1)
-      .option('--from <source>', fromHelp, sourceWord)
+      .option('--depth <int>', 'print this many levels of names, as a tree', parseSafeInt, 1)
+      .option('--from <source>', fromFlagHelp, parseSourceFlag)
       .option('--separator <string>', 'separator between names', '/'),
   options(flags, args) {
     const [prefix = '', ...rest] = args
     if (rest.length > 0) throw new UsageError('ls takes one prefix')
     const { depth, from } = flags
     if (depth < 1) throw new UsageError(`--depth must be at least 1, not ${depth}`)
-    const level = { prefix: bytes(prefix), separator: separatorOf(flags.separator) }
-    return { level, depthMax: depth, withCounts: flags.long, from }
+    const directory = { prefix: argToBytes(prefix), separator: parseSeparator(flags.separator) }
+    return { level: directory, depthMax: depth, withCounts: flags.long, from }
   },
   async run(ctx, options) {
-    const { level, depthMax, withCounts } = options
+    const { level: directory, depthMax, withCounts } = options
     await withSource(ctx, options.from, async (source) => {
       let isEmpty = true
-      async function* rows(): AsyncGenerator<readonly Row[]> {
-        for await (const names of namesOf(source, level, { depthMax })) {
+      async function* rows(): AsyncGenerator<readonly ListingRow[]> {
+        for await (const names of listDirectory(source, directory, { depthMax })) {
           isEmpty = false
-          yield withCounts ? await counted(source, names) : names
+          yield withCounts ? await withKeyCounts(source, names) : names
         }
       }
       const columns = withCounts ? [nameColumn, countColumn] : [nameColumn]
-      const [open = '', close = ''] = (await ctx.loadPaint())('door', ' ').split(' ')
+      const [styleStart = '', styleEnd = ''] = (await ctx.loadPaint())('door', ' ').split(' ')
       await ctx.printRows(columns, rows(), (out, { path, start, depth, keyCount, hasMore }) => {
         if (keyCount !== undefined) out.text(`${String(keyCount).padStart(8)} `)
         out.text('  '.repeat(depth - 1))
-        if (hasMore) out.text(open).data(path.subarray(start)).text(`${close}\n`)
+        if (hasMore) out.text(styleStart).keyOrValue(path.subarray(start)).text(`${styleEnd}\n`)
         else out.line(path.subarray(start))
       })
-      if (isEmpty) await tellEmpty(ctx, source, level)
+      if (isEmpty) await reportNoKeys(ctx, source, directory)
     })
   },
 })
 
-const nameColumn: Column<Row> = { name: 'name', isLeft: true, value: ({ path }) => path }
-const countColumn: Column<Row> = { name: 'keys', value: ({ keyCount }) => keyCount }
+const nameColumn: Column<ListingRow> = {
+  name: 'name',
+  isLeftAligned: true,
+  value: ({ path }) => path,
+}
+const countColumn: Column<ListingRow> = { name: 'keys', value: ({ keyCount }) => keyCount }
 
-async function counted(source: Source, names: readonly Name[]): Promise<Row[]> {
-  const levels = names.filter(({ hasMore }) => hasMore)
-  const counts = (await source.counts(levels.map(({ range }) => range))).values()
+async function withKeyCounts(
+  source: Source,
+  names: readonly DirectoryEntry[],
+): Promise<ListingRow[]> {
+  const directories = names.filter(({ hasMore }) => hasMore)
+  const counts = (await source.counts(directories.map(({ range }) => range))).values()
   return names.map((name) => ({
     ...name,
     keyCount: name.hasMore ? (counts.next().value ?? 0) : 1,

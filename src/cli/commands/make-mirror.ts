@@ -5,14 +5,14 @@
 import type { Connection, ConnectOptions } from '../../connection/connect.js'
 import { cancelReason } from '../../connection/errors.js'
 import { prefixRange } from '../../connection/key-range.js'
-import { portions } from '../../data/keyspace/apply.js'
-import { clusterSource } from '../../data/keyspace/cluster.js'
+import { transactionBatches } from '../../data/keyspace/apply.js'
+import { createClusterSource } from '../../data/keyspace/cluster-source.js'
 import { type Event, Event_EventType, type KeyValue } from '../../protocol/etcd/gen/kv.js'
 import type { DeepPartial, RequestOp } from '../../protocol/etcd/gen/rpc.js'
-import { identity } from '../framework/connecting.js'
-import { bytes, type CommandContext, defineCommand, UsageError } from '../framework/context.js'
-import type { Declaration, FlagsOf } from '../framework/parse.js'
-import { int64, uint64 } from '../framework/values.js'
+import { argToBytes, type CommandContext, defineCommand, UsageError } from '../framework/command.js'
+import { resolveCredentials } from '../framework/connect-options.js'
+import { parseInt64, parseUint64 } from '../framework/flag-values.js'
+import type { ArgsDeclaration, FlagsOf } from '../framework/parse.js'
 
 interface MirrorOptions {
   prefix: Buffer
@@ -24,7 +24,7 @@ interface MirrorOptions {
   opsMax: number
 }
 
-export type MakeMirrorFlags = FlagsOf<typeof words>
+export type MakeMirrorFlags = FlagsOf<typeof declareFlags>
 
 export interface MakeMirrorOptions {
   mirror: MirrorOptions
@@ -33,12 +33,17 @@ export interface MakeMirrorOptions {
   identity: { user: string; password: string }
 }
 
-const words = (command: Declaration) =>
+const declareFlags = (command: ArgsDeclaration) =>
   command
     .argument('<destination>')
     .option('--prefix <string>', 'copy only keys with this prefix', '')
-    .option('--rev <int>', 'copy only changes from this revision on', int64, 0n)
-    .option('--max-txn-ops <uint>', 'operations in a transaction of the destination', uint64, 128n)
+    .option('--rev <int>', 'copy only changes from this revision on', parseInt64, 0n)
+    .option(
+      '--max-txn-ops <uint>',
+      'operations in a transaction of the destination',
+      parseUint64,
+      128n,
+    )
     .option('--dest-prefix <string>', 'prefix of the copied keys, instead of --prefix', '')
     .option('--no-dest-prefix', 'copy the keys without their prefix', false)
     .option('--dest-cert <string>', 'file with the client certificate for the destination, PEM', '')
@@ -49,12 +54,12 @@ const words = (command: Declaration) =>
     .option('--dest-password <string>', 'password; --dest-user is then only the name', '')
 
 export const makeMirrorCommand = defineCommand({
-  words,
+  declareArgs: declareFlags,
   options: makeMirrorOptions,
   async run(ctx, options) {
-    const destination = await destinationOf(ctx, options)
+    const destination = await connectToDestination(ctx, options)
     const source = await ctx.connect({ isSpread: true })
-    const { failure, report, stop } = reports(ctx)
+    const { failure, report, stop } = startProgressReports(ctx)
     try {
       await Promise.race([mirror(ctx, { source, destination, report }, options.mirror), failure])
     } finally {
@@ -78,8 +83,8 @@ export function makeMirrorOptions(
   }
   return {
     mirror: {
-      prefix: bytes(prefix),
-      destinationPrefix: bytes(noDestPrefix ? '' : destPrefix || prefix),
+      prefix: argToBytes(prefix),
+      destinationPrefix: argToBytes(noDestPrefix ? '' : destPrefix || prefix),
       fromRevision: rev > 1n ? rev : 0n,
       opsMax: Number(maxTxnOps),
     },
@@ -98,24 +103,24 @@ function destinationTls(flags: MakeMirrorFlags): ConnectOptions['tls'] {
   }
 }
 
-const reportMs = 30_000
+const reportIntervalMs = 30_000
 
 /** A context that goes by that name brings its credentials along, where no flag has any. */
-async function destinationOf(
+async function connectToDestination(
   ctx: CommandContext,
-  { destination, identity: typed }: MakeMirrorOptions,
+  { destination, identity: credentials }: MakeMirrorOptions,
 ): Promise<Connection> {
   const { endpoints, tls } = destination
   const [name = ''] = endpoints
-  const hasFlags = typed.user !== '' || (tls?.cert ?? tls?.cacert) !== undefined
+  const hasFlags = credentials.user !== '' || (tls?.cert ?? tls?.cacert) !== undefined
   if (!hasFlags && (await ctx.hasContext(name))) return ctx.connectTo({ context: name })
-  const asking = { password: (prompt: string) => ctx.askPassword(prompt) }
-  const user = await identity(typed, asking, 'Destination Password: ')
-  const own = { user, token: undefined, guard: undefined, isSpread: true }
-  return ctx.connect({ ...destination, ...own })
+  const prompts = { password: (prompt: string) => ctx.promptPassword(prompt) }
+  const user = await resolveCredentials(credentials, prompts, 'Destination Password: ')
+  const destinationAuth = { user, token: undefined, guard: undefined, isSpread: true }
+  return ctx.connect({ ...destination, ...destinationAuth })
 }
 
-interface Sides {
+interface MirrorDeps {
   source: Connection
   destination: Connection
   /** Called for each number of keys or changes that the destination has now. */
@@ -129,7 +134,7 @@ interface Sides {
  */
 async function mirror(
   { clock, signal }: CommandContext,
-  { source, destination, report }: Sides,
+  { source, destination, report }: MirrorDeps,
   options: MirrorOptions,
 ): Promise<void> {
   const { prefix, opsMax } = options
@@ -137,20 +142,20 @@ async function mirror(
     await destination.kv.txn({ success }, { signal })
     report(success.length)
   }
-  let start = options.fromRevision
-  if (start === 0n) {
-    const parts = { connection: source, clock, call: { signal } }
-    const all = clusterSource(parts, { name: 'the source' })
-    const pairs = all.pairs(prefixRange(prefix), { detail: 'values' })
-    for await (const portion of portions(pairs, opsMax || undefined)) {
-      await write(portion.map((pair) => put(pair, options)))
+  let startRevision = options.fromRevision
+  if (startRevision === 0n) {
+    const deps = { connection: source, clock, call: { signal } }
+    const keyspace = createClusterSource(deps, { name: 'the source' })
+    const kvs = keyspace.pairs(prefixRange(prefix), { detail: 'values' })
+    for await (const batch of transactionBatches(kvs, opsMax || undefined)) {
+      await write(batch.map((kv) => putOperation(kv, options)))
     }
-    start = BigInt(await all.revision()) + 1n
+    startRevision = BigInt(await keyspace.revision()) + 1n
   }
-  const create = { ...prefixRange(prefix), start_revision: String(start) }
-  for await (const answer of source.watch(create, { signal, waitsForLeader: true })) {
-    for (const success of transactions(answer.events, options)) await write(success)
-    if (answer.canceled) throw new Error(cancelReason(answer))
+  const create = { ...prefixRange(prefix), start_revision: String(startRevision) }
+  for await (const response of source.watch(create, { signal, waitsForLeader: true })) {
+    for (const success of groupIntoTransactions(response.events, options)) await write(success)
+    if (response.canceled) throw new Error(cancelReason(response))
   }
 }
 
@@ -158,7 +163,7 @@ async function mirror(
  * Changes of one revision were made together and are made together, in parts where they are more
  * than the destination takes.
  */
-function* transactions(
+function* groupIntoTransactions(
   events: readonly Event[],
   options: MirrorOptions,
 ): Generator<DeepPartial<RequestOp>[]> {
@@ -175,29 +180,31 @@ function* transactions(
     revision = kv.mod_revision
     const isDeletion = type === Event_EventType.DELETE
     operations.push(
-      isDeletion ? { request_delete_range: { key: copied(kv.key, options) } } : put(kv, options),
+      isDeletion
+        ? { request_delete_range: { key: destinationKey(kv.key, options) } }
+        : putOperation(kv, options),
     )
   }
   if (operations.length > 0) yield operations
 }
 
-const put = (
+const putOperation = (
   { key, value }: Pick<KeyValue, 'key' | 'value'>,
   options: MirrorOptions,
-): DeepPartial<RequestOp> => ({ request_put: { key: copied(key, options), value } })
+): DeepPartial<RequestOp> => ({ request_put: { key: destinationKey(key, options), value } })
 
 /** The key in the copy; the key itself begins with the prefix. */
-const copied = (key: Buffer, { prefix, destinationPrefix }: MirrorOptions): Buffer =>
+const destinationKey = (key: Buffer, { prefix, destinationPrefix }: MirrorOptions): Buffer =>
   Buffer.concat([destinationPrefix, key.subarray(prefix.length)])
 
 /** The running total on standard output; `failure` rejects when it cannot be written. */
-function reports(ctx: CommandContext) {
+function startProgressReports(ctx: CommandContext) {
   let total = 0
   let fail: (reason: unknown) => void = () => {}
   const failure = new Promise<never>((_resolve, reject) => {
     fail = reject
   })
-  const timer = ctx.clock.every(reportMs, () => void ctx.write(`${total}\n`).catch(fail))
+  const timer = ctx.clock.every(reportIntervalMs, () => void ctx.write(`${total}\n`).catch(fail))
   return {
     failure,
     report(count: number): void {

@@ -1,5 +1,5 @@
 // member list|add|remove|update|promote: who is in the cluster, and changes of that.
-import { MemberUrlError, memberUrl } from '../../protocol/etcd/member-url.js'
+import { MemberUrlError, parseMemberUrl } from '../../protocol/etcd/member-url.js'
 import {
   type CommandContext,
   CommandError,
@@ -8,16 +8,16 @@ import {
   defineGroup,
   subcommand,
   UsageError,
-} from '../framework/context.js'
-import { refuseMix } from '../framework/one-cluster.js'
-import type { Declaration } from '../framework/parse.js'
-import { memberIdOf, type NamedMember, namedMember } from './member/named-member.js'
-import type { Change } from './member/votes.js'
+} from '../framework/command.js'
+import type { ArgsDeclaration } from '../framework/parse.js'
+import { requireSingleCluster } from '../framework/single-cluster.js'
+import { type MemberRef, parseMemberRef, resolveMemberId } from './member/member-ref.js'
+import type { MembershipChange } from './member/quorum-impact.js'
 
-function urlList(peerUrls: string): readonly string[] {
+function parsePeerUrls(peerUrls: string): readonly string[] {
   if (peerUrls === '') throw new UsageError('member peer urls not provided')
   try {
-    return peerUrls.split(',').map((url) => memberUrl(url).text)
+    return peerUrls.split(',').map((url) => parseMemberUrl(url).text)
   } catch (error) {
     if (!(error instanceof MemberUrlError)) throw error
     throw new UsageError(error.message, 1)
@@ -25,43 +25,48 @@ function urlList(peerUrls: string): readonly string[] {
 }
 
 /** In a script, and under the name etcdctl, nobody is told or asked anything. */
-async function checkMeant(ctx: CommandContext, change: Change, { isSure }: { isSure: boolean }) {
-  if (!ctx.isWatched || ctx.program !== 'tsctl' || isSure) return
-  const { isMeant } = await import('./member/votes.js')
-  if (!(await isMeant(ctx, change))) throw new CommandError('nothing changed', { exitCode: 7 })
+async function confirmIfInteractive(
+  ctx: CommandContext,
+  change: MembershipChange,
+  { skipConfirmation }: { skipConfirmation: boolean },
+) {
+  if (!ctx.isInteractive || ctx.program !== 'tsctl' || skipConfirmation) return
+  const { confirmMembershipChange } = await import('./member/quorum-impact.js')
+  if (!(await confirmMembershipChange(ctx, change)))
+    throw new CommandError('nothing changed', { exitCode: 7 })
 }
 
-function memberOptions(_flags: unknown, args: readonly string[], line: CommandLine): NamedMember {
+function memberOptions(_flags: unknown, args: readonly string[], line: CommandLine): MemberRef {
   const [text, ...rest] = args
   if (text === undefined || rest.length > 0) throw new UsageError('member ID is not provided')
-  return namedMember(text, line, badId)
+  return parseMemberRef(text, line, invalidIdError)
 }
 
-const badId = (problem: string): UsageError =>
+const invalidIdError = (problem: string): UsageError =>
   new UsageError(`bad member ID arg (${problem}), expecting ID in Hex`)
 
-async function chosenMember(ctx: CommandContext, options: NamedMember): Promise<string> {
-  await refuseMix(ctx)
-  return memberIdOf(ctx, options, badId)
+async function resolveTargetMember(ctx: CommandContext, options: MemberRef): Promise<string> {
+  await requireSingleCluster(ctx)
+  return resolveMemberId(ctx, options, invalidIdError)
 }
 
 const memberRemoveOptions = (
-  { yes: isSure }: { yes: boolean },
+  { yes: skipConfirmation }: { yes: boolean },
   args: readonly string[],
   line: CommandLine,
-) => ({ ...memberOptions(undefined, args, line), isSure })
+) => ({ ...memberOptions(undefined, args, line), skipConfirmation })
 
-const withYes = <Flags>(command: Declaration<Flags>) =>
+const withYesFlag = <Flags>(command: ArgsDeclaration<Flags>) =>
   command.option('--yes', 'on a terminal, do not ask before the majority is lost', false)
 
-const withPeerUrls = <Flags>(command: Declaration<Flags>) =>
+const withPeerUrlsFlag = <Flags>(command: ArgsDeclaration<Flags>) =>
   command.option('--peer-urls <string>', 'peer URLs of the member, separated by commas', '')
 
 export const memberCommand = defineGroup({
   add: subcommand('Adds a member to the cluster', {
-    words: (command) =>
-      withYes(
-        withPeerUrls(command.argument('<memberName>')).option(
+    declareArgs: (command) =>
+      withYesFlag(
+        withPeerUrlsFlag(command.argument('<memberName>')).option(
           '--learner',
           'as a learner, which has no vote until it is promoted',
           false,
@@ -71,17 +76,23 @@ export const memberCommand = defineGroup({
       const [name, ...rest] = args
       if (name === undefined) throw new UsageError('member name not provided')
       if (rest.length > 0) {
-        const urls = args.filter((word) => word.toLowerCase().startsWith('http'))
+        const urls = args.filter((arg) => arg.toLowerCase().startsWith('http'))
         const hints = urls.map((url) => `, did you mean --peer-urls=${url}`)
         throw new UsageError(`too many arguments${hints.join('')}`)
       }
-      const { peerUrls, learner: isLearner, yes: isSure } = flags
-      return { name, peerUrls, peerUrlList: urlList(flags.peerUrls), isLearner, isSure }
+      const { peerUrls, learner: isLearner, yes: skipConfirmation } = flags
+      return {
+        name,
+        peerUrls,
+        peerUrlList: parsePeerUrls(flags.peerUrls),
+        isLearner,
+        skipConfirmation,
+      }
     },
     async run(ctx, options) {
-      await refuseMix(ctx)
+      await requireSingleCluster(ctx)
       const { name, peerUrls, peerUrlList, isLearner } = options
-      await checkMeant(ctx, { add: name, isLearner }, options)
+      await confirmIfInteractive(ctx, { add: name, isLearner }, options)
       const budget = ctx.commandBudget()
       const { cluster } = await ctx.connect()
       const response = await cluster.memberAdd({ peerURLs: [...peerUrlList], isLearner }, budget())
@@ -89,7 +100,7 @@ export const memberCommand = defineGroup({
     },
   }),
   list: subcommand('Prints the members of the cluster', {
-    words: (command) =>
+    declareArgs: (command) =>
       command.option('--consistency <string>', 'l: linearizable, s: serializable', 'l'),
     options({ consistency }) {
       if (consistency === 'l') return { linearizable: true }
@@ -104,10 +115,10 @@ export const memberCommand = defineGroup({
     },
   }),
   promote: subcommand('Promotes a learner to a voting member', {
-    words: (command) => command.argument('<memberID>'),
+    declareArgs: (command) => command.argument('<memberID>'),
     options: memberOptions,
     async run(ctx, options) {
-      const memberId = await chosenMember(ctx, options)
+      const memberId = await resolveTargetMember(ctx, options)
       const budget = ctx.commandBudget()
       const { cluster } = await ctx.connect()
       const response = await cluster.memberPromote({ ID: memberId }, budget())
@@ -116,32 +127,32 @@ export const memberCommand = defineGroup({
   }),
   replace: {
     summary: 'Replaces a broken member with a new one',
-    isOurs: true,
+    isTsctlOnly: true,
     command: defineCommand({
-      words: (command) =>
-        withYes(command.argument('<memberID>')).option(
+      declareArgs: (command) =>
+        withYesFlag(command.argument('<memberID>')).option(
           '--peer-urls <string>',
           'peer URLs of the new member, separated by commas; those of the old one',
           '',
         ),
       options(flags, args, line) {
-        const peerUrlList = flags.peerUrls === '' ? [] : urlList(flags.peerUrls)
+        const peerUrlList = flags.peerUrls === '' ? [] : parsePeerUrls(flags.peerUrls)
         return { ...memberRemoveOptions(flags, args, line), peerUrlList }
       },
       async run(ctx, options) {
-        const memberId = await chosenMember(ctx, options)
-        await checkMeant(ctx, { removeId: memberId }, options)
+        const memberId = await resolveTargetMember(ctx, options)
+        await confirmIfInteractive(ctx, { removeId: memberId }, options)
         const { replaceMember } = await import('./member/replace.js')
         await replaceMember(ctx, { ...options, memberId })
       },
     }),
   },
   remove: subcommand('Removes a member from the cluster', {
-    words: (command) => withYes(command.argument('<memberID>')),
+    declareArgs: (command) => withYesFlag(command.argument('<memberID>')),
     options: memberRemoveOptions,
     async run(ctx, options) {
-      const memberId = await chosenMember(ctx, options)
-      await checkMeant(ctx, { removeId: memberId }, options)
+      const memberId = await resolveTargetMember(ctx, options)
+      await confirmIfInteractive(ctx, { removeId: memberId }, options)
       const budget = ctx.commandBudget()
       const { cluster } = await ctx.connect()
       const response = await cluster.memberRemove({ ID: memberId }, budget())
@@ -149,12 +160,12 @@ export const memberCommand = defineGroup({
     },
   }),
   update: subcommand('Changes the peer URLs of a member', {
-    words: (command) => withPeerUrls(command.argument('<memberID>')),
+    declareArgs: (command) => withPeerUrlsFlag(command.argument('<memberID>')),
     options(flags, args, line) {
-      return { ...memberOptions(flags, args, line), peerUrlList: urlList(flags.peerUrls) }
+      return { ...memberOptions(flags, args, line), peerUrlList: parsePeerUrls(flags.peerUrls) }
     },
     async run(ctx, options) {
-      const memberId = await chosenMember(ctx, options)
+      const memberId = await resolveTargetMember(ctx, options)
       const { peerUrlList } = options
       const budget = ctx.commandBudget()
       const { cluster } = await ctx.connect()

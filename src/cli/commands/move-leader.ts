@@ -1,21 +1,21 @@
 // move-leader <member id>: hands leadership over. Only the leader can, so the endpoint that leads
 // is looked for first.
 import type { StatusResponse } from '../../protocol/etcd/gen/rpc.js'
-import { defineCommand, UsageError } from '../framework/context.js'
+import { defineCommand, UsageError } from '../framework/command.js'
 import { withEndpoint } from '../framework/endpoints.js'
-import { memberIdOf, type NamedMember, namedMember } from './member/named-member.js'
+import { type MemberRef, parseMemberRef, resolveMemberId } from './member/member-ref.js'
 
 export const moveLeaderCommand = defineCommand({
-  words: (command) => command.argument('<transferee-member-id>'),
-  options(_flags, args, line): NamedMember {
+  declareArgs: (command) => command.argument('<transferee-member-id>'),
+  options(_flags, args, line): MemberRef {
     const [text, ...rest] = args
     if (text === undefined || rest.length > 0) {
       throw new UsageError('move-leader command needs 1 argument')
     }
-    return namedMember(text, line, badId)
+    return parseMemberRef(text, line, invalidIdError)
   },
   async run(ctx, options) {
-    const toId = await memberIdOf(ctx, options, badId)
+    const toId = await resolveMemberId(ctx, options, invalidIdError)
     const budget = ctx.commandBudget()
     const { endpoints } = ctx.globals
     for (const endpoint of endpoints) {
@@ -35,5 +35,5 @@ export const moveLeaderCommand = defineCommand({
   },
 })
 
-const badId = (problem: string): UsageError => new UsageError(problem)
+const invalidIdError = (problem: string): UsageError => new UsageError(problem)
 const isLeader = ({ header, leader }: StatusResponse): boolean => header?.member_id === leader

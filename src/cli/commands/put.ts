@@ -2,18 +2,18 @@
 // that `cat file | tsctl put k` keeps binary files intact.
 import type { DeepPartial, PutRequest } from '../../protocol/etcd/gen/rpc.js'
 import {
-  bytes,
+  argToBytes,
   type CommandContext,
   type CommandLine,
   defineCommand,
   parseLeaseId,
   UsageError,
-} from '../framework/context.js'
-import type { Declaration, FlagsOf } from '../framework/parse.js'
-import { int64, shortDurationMs, ValueError } from '../framework/values.js'
-import type { PutCondition } from './put/guarded.js'
+} from '../framework/command.js'
+import { parseInt64, parseShortDurationMs, ValueError } from '../framework/flag-values.js'
+import type { ArgsDeclaration, FlagsOf } from '../framework/parse.js'
+import type { PutCondition } from './put/conditional.js'
 
-export type PutFlags = FlagsOf<typeof words>
+export type PutFlags = FlagsOf<typeof declareFlags>
 
 export interface PutOptions {
   key: string
@@ -27,12 +27,12 @@ export interface PutOptions {
   /** Seconds of a lease made for this key; undefined: none. */
   ttlSeconds: number | undefined
   /** Words behind the value, which etcdctl lets pass. */
-  ignored?: readonly string[]
+  ignoredArgs?: readonly string[]
   /** The key is there for as long as this runs. */
   command?: readonly string[]
 }
 
-const words = (command: Declaration) =>
+const declareFlags = (command: ArgsDeclaration) =>
   command
     .argument('<key>')
     .argument('[value]')
@@ -41,13 +41,13 @@ const words = (command: Declaration) =>
     .option('--ignore-value', 'keep the current value', false)
     .option('--ignore-lease', 'keep the current lease', false)
     .option('--if-absent', 'only if there is no such key; else exit code 7', false)
-    .option('--if-rev <revision>', 'only if the key was changed last at this revision', int64)
+    .option('--if-rev <revision>', 'only if the key was changed last at this revision', parseInt64)
     .option('--if-value <string>', 'only if the key has this value')
-    .option('--ttl <duration>', 'delete the key after this time: 30s, 5m', ttl)
+    .option('--ttl <duration>', 'delete the key after this time: 30s, 5m', parseTtlSeconds)
     .option('--while', 'keep the key while a command runs: put <key> <value> --while -- command')
 
 export const putCommand = defineCommand({
-  words,
+  declareArgs: declareFlags,
   options: putOptions,
   async run(ctx, options) {
     const { command, key, value } = options
@@ -59,15 +59,16 @@ export const putCommand = defineCommand({
     const request = putRequest(options, await valueToStore(ctx, options))
     const budget = ctx.commandBudget()
     const connection = await ctx.connect()
-    const { condition, ttlSeconds, ignored } = options
-    if (ignored !== undefined && ctx.stderr.isTTY) {
-      ctx.warn(`ignored: ${ignored.join(' ')}; a value with spaces needs quotes\n`)
+    const { condition, ttlSeconds, ignoredArgs } = options
+    if (ignoredArgs !== undefined && ctx.stderr.isTTY) {
+      ctx.warn(`ignored: ${ignoredArgs.join(' ')}; a value with spaces needs quotes\n`)
     }
     const { isAbsent, revision, value: expected } = condition
-    const isPlain = !isAbsent && [revision, expected, ttlSeconds].every((one) => one === undefined)
-    const response = isPlain
+    const isSimplePut =
+      !isAbsent && [revision, expected, ttlSeconds].every((option) => option === undefined)
+    const response = isSimplePut
       ? await connection.kv.put(request, budget())
-      : await (await import('./put/guarded.js')).guardedPut(
+      : await (await import('./put/conditional.js')).conditionalPut(
           connection,
           { ...options, request },
           budget,
@@ -77,23 +78,24 @@ export const putCommand = defineCommand({
 })
 
 /** Leases count whole seconds. */
-function ttl(text: string): number {
-  const seconds = Math.ceil(shortDurationMs(text) / 1000)
+function parseTtlSeconds(text: string): number {
+  const seconds = Math.ceil(parseShortDurationMs(text) / 1000)
   if (seconds > 0) return seconds
   throw new ValueError('a key cannot live for less than a second')
 }
 
-export const noValue = 'put command needs 1 argument and input from stdin or 2 arguments'
+export const missingValueMessage =
+  'put command needs 1 argument and input from stdin or 2 arguments'
 
 /** Further positionals are let pass, as etcdctl does. */
 export function putOptions(
   flags: PutFlags,
   args: readonly string[],
-  line?: Pick<CommandLine, 'beforeSeparator' | 'given'>,
+  line?: Pick<CommandLine, 'positionalsBeforeSeparator' | 'explicitFlags'>,
 ): PutOptions {
-  const { lease, ifAbsent, ifRev, ifValue, ttl: ttlSeconds, while: isWhile, ...kept } = flags
-  const [key, value, ...ignored] = args
-  if (key === undefined) throw new UsageError(noValue)
+  const { lease, ifAbsent, ifRev, ifValue, ttl: ttlSeconds, while: isWhile, ...otherFlags } = flags
+  const [key, value, ...ignoredArgs] = args
+  if (key === undefined) throw new UsageError(missingValueMessage)
   if (flags.ignoreValue && value !== undefined) {
     throw new UsageError("put command needs only 1 argument when 'ignore-value' is set")
   }
@@ -102,25 +104,32 @@ export function putOptions(
     throw new UsageError('--ttl creates its own lease, so it cannot be used with --lease')
   }
   const condition = { isAbsent: ifAbsent, revision: ifRev, value: ifValue }
-  const options = { ...kept, key, value, leaseId, condition, ttlSeconds }
-  if (isWhile === true) return { ...options, command: commandOf(ignored, line) }
-  return ignored.length === 0 ? options : { ...options, ignored }
+  const options = { ...otherFlags, key, value, leaseId, condition, ttlSeconds }
+  if (isWhile === true) return { ...options, command: whileCommand(ignoredArgs, line) }
+  return ignoredArgs.length === 0 ? options : { ...options, ignoredArgs }
 }
 
 /** Of the flags of put, those that say something else than --while. */
-const otherwise = ['lease', 'prev-kv', 'ignore-value', 'ignore-lease', 'if-rev', 'if-value']
+const flagsConflictingWithWhile = [
+  'lease',
+  'prev-kv',
+  'ignore-value',
+  'ignore-lease',
+  'if-rev',
+  'if-value',
+]
 
-function commandOf(
+function whileCommand(
   command: readonly string[],
-  line: Pick<CommandLine, 'beforeSeparator' | 'given'> | undefined,
+  line: Pick<CommandLine, 'positionalsBeforeSeparator' | 'explicitFlags'> | undefined,
 ): readonly string[] {
-  const other = otherwise.find((name) => line?.given.has(name))
-  if (other !== undefined) {
+  const conflictingFlag = flagsConflictingWithWhile.find((name) => line?.explicitFlags.has(name))
+  if (conflictingFlag !== undefined) {
     throw new UsageError(
-      `--while creates a new key with its own lease, so it cannot be used with --${other}`,
+      `--while creates a new key with its own lease, so it cannot be used with --${conflictingFlag}`,
     )
   }
-  if (line?.beforeSeparator === 2 && command.length > 0) return command
+  if (line?.positionalsBeforeSeparator === 2 && command.length > 0) return command
   throw new UsageError('--while needs a value and a command: put <key> <value> --while -- command')
 }
 
@@ -129,7 +138,7 @@ export function putRequest(
   value: Buffer,
 ): DeepPartial<PutRequest> {
   return {
-    key: bytes(key),
+    key: argToBytes(key),
     value,
     lease: String(leaseId),
     prev_kv: prevKv,
@@ -139,9 +148,9 @@ export function putRequest(
 }
 
 async function valueToStore(ctx: CommandContext, { value, ignoreValue }: PutOptions) {
-  if (ignoreValue) return bytes('')
-  if (value !== undefined) return bytes(value)
+  if (ignoreValue) return argToBytes('')
+  if (value !== undefined) return argToBytes(value)
   const input = await ctx.readStdin()
-  if (input.length === 0) throw new UsageError(noValue)
+  if (input.length === 0) throw new UsageError(missingValueMessage)
   return input
 }

@@ -3,143 +3,154 @@
 
 import type { KeyRange } from '../../connection/key-range.js'
 import type { PastSpan } from '../../connection/past-events.js'
-import { knownPart, type Level, rangesOf } from '../../data/keyspace/level.js'
-import { changesBack, changesTowards, type Planned } from '../../data/keyspace/plan.js'
-import type { SavedPast } from '../../data/keyspace/saved-past.js'
-import type { Source } from '../../data/keyspace/source.js'
-import { keysOfSpans, outerSpan } from '../../data/keyspace/span-keys.js'
-import { narrowed, type Revisions } from '../../data/keyspace/touched-keys.js'
-import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
-import { bytes, type CommandContext, defineCommand, UsageError } from '../framework/context.js'
-import { carryOut, planWords, refuseEmpty, settle } from '../framework/plans.js'
 import {
-  fromHelp,
-  openedSource,
-  separatorOf,
-  sourceWord,
+  coveredDirectory,
+  directoryRanges,
+  type KeyDirectory,
+} from '../../data/keyspace/key-directory.js'
+import { type PlanItem, planRevert, planSync } from '../../data/keyspace/plan.js'
+import type { Source } from '../../data/keyspace/source.js'
+import { groupKeysBySpan, outerSpan } from '../../data/keyspace/span-keys.js'
+import { type RevisionSpan, restrictToKeys } from '../../data/keyspace/touched-keys.js'
+import type { UndoLog } from '../../data/keyspace/undo-log.js'
+import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
+import { argToBytes, type CommandContext, defineCommand, UsageError } from '../framework/command.js'
+import {
+  declarePlanFlags,
+  executePlan,
+  pinRevision,
+  requireNonEmptySource,
+} from '../framework/execute-plan.js'
+import {
+  fromFlagHelp,
+  openCommandSource,
+  parseSeparator,
+  parseSourceFlag,
   withSource,
 } from '../framework/sources.js'
-import { parseRevisionRanges, pastFolder, type RevisionRange } from '../framework/undo.js'
+import { parseRevisionRanges, type RevisionRange, undoLocation } from '../framework/undo.js'
 import { hexId } from '../output/numbers.js'
 
-type States = Pick<Parameters<typeof changesBack>[0], 'older' | 'newer'>
+type StatePair = Pick<Parameters<typeof planRevert>[0], 'older' | 'newer'>
 
 export const rollbackCommand = defineCommand({
-  words: (command) =>
-    planWords(
+  declareArgs: (command) =>
+    declarePlanFlags(
       command
         .argument('[prefix]')
-        .option('--from <source>', fromHelp, sourceWord)
+        .option('--from <source>', fromFlagHelp, parseSourceFlag)
         .option('--changes <revisions>', 'undo these revisions: 1835-1841', parseRevisionRanges)
         .option('--prune', 'delete keys that did not exist then', false)
         .option('--separator <string>', 'separator between names', '/'),
     ),
   options(flags, args) {
-    const { from, changes, prune, separator, ...plan } = flags
+    const { from, changes, prune, separator, ...planFlags } = flags
     const [prefix = '', ...rest] = args
     if (rest.length > 0) throw new UsageError('rollback takes one key or prefix')
-    const level = { prefix: bytes(prefix), separator: separatorOf(separator) }
+    const directory = { prefix: argToBytes(prefix), separator: parseSeparator(separator) }
     if (changes !== undefined && from === undefined && !prune)
-      return { ...plan, level, to: { changes } }
+      return { ...planFlags, level: directory, to: { changes } }
     if (from === undefined || changes !== undefined) {
       throw new UsageError('rollback needs --from, which may go with --prune, or --changes')
     }
     if (args.length === 0) {
       throw new UsageError('rollback --from needs a key or prefix; "" stands for all keys')
     }
-    return { ...plan, level, to: { from, prune } }
+    return { ...planFlags, level: directory, to: { from, prune } }
   },
   async run(ctx, options) {
-    const { level, to, leases } = options
+    const { level: directory, to, leases } = options
     const connection = await ctx.connect()
-    const ranges = rangesOf(level)
-    await withSource(ctx, undefined, async (now) => {
-      const target = now.name
-      await settle(now, ranges)
+    const ranges = directoryRanges(directory)
+    await withSource(ctx, undefined, async (current) => {
+      const target = current.name
+      await pinRevision(current, ranges)
       if ('changes' in to) {
-        const saved = await forgottenPast(ctx, level, to.changes)
-        const states = saved === undefined ? await statesAround(ctx, to.changes, ranges) : []
+        const savedChanges = await loadCompactedChanges(ctx, directory, to.changes)
+        const states =
+          savedChanges === undefined ? await statesAroundRevisions(ctx, to.changes, ranges) : []
         const changes = () =>
-          saved?.changesBack(now, ranges, leases) ??
-          takenBack(states, (around) => changesBack({ ...around, now }, ranges, leases))
-        const ttlOf = (lease: bigint) => now.ttlOf(lease)
-        return carryOut(ctx, { connection, ttlOf, target, changes }, options)
+          savedChanges?.planRevert(current, ranges, leases) ??
+          revertAll(states, (statePair) => planRevert({ ...statePair, current }, ranges, leases))
+        const ttlOf = (lease: bigint) => current.ttlOf(lease)
+        return executePlan(ctx, { connection, ttlOf, target, changes }, options)
       }
-      await withSource(ctx, to.from, async (wanted) => {
-        const known = knownPart(wanted, level)
+      await withSource(ctx, to.from, async (source) => {
+        const known = coveredDirectory(source, directory)
         // An older revision of the same cluster may well have none.
-        const isElsewhere = to.from.kind === 'path' || to.from.endpoints !== undefined
-        if (to.prune && isElsewhere) await refuseEmpty(wanted, known)
+        const isExternalSource = to.from.kind === 'path' || to.from.endpoints !== undefined
+        if (to.prune && isExternalSource) await requireNonEmptySource(source, known)
         const rules = { prune: to.prune, onlyNew: false, leases }
-        const changes = () => changesTowards({ now, wanted }, rangesOf(known), rules)
-        const ttlOf = (lease: bigint) => wanted.ttlOf(lease)
-        await carryOut(ctx, { connection, ttlOf, target, changes }, options)
+        const changes = () => planSync({ current, desired: source }, directoryRanges(known), rules)
+        const ttlOf = (lease: bigint) => source.ttlOf(lease)
+        await executePlan(ctx, { connection, ttlOf, target, changes }, options)
       })
     })
   },
 })
 
 /** What was before and after them, with no other keys than those that they changed. */
-async function statesAround(
+async function statesAroundRevisions(
   ctx: CommandContext,
   revisions: readonly RevisionRange[],
   ranges: readonly KeyRange[],
-): Promise<readonly States[]> {
+): Promise<readonly StatePair[]> {
   const { pastEvents } = await ctx.connect()
   // They end with the process. One that the cluster has compacted is a moment of its backup.
-  const opened = new Map<number, Promise<Source>>()
-  const at = (revision: number): Promise<Source> => {
-    const source = opened.get(revision) ?? openedSource(ctx, { kind: 'cluster', revision })
-    opened.set(revision, source)
+  const sourcesByRevision = new Map<number, Promise<Source>>()
+  const sourceAt = (revision: number): Promise<Source> => {
+    const source =
+      sourcesByRevision.get(revision) ?? openCommandSource(ctx, { kind: 'cluster', revision })
+    sourcesByRevision.set(revision, source)
     return source
   }
-  const around = async ({ first, last }: Revisions) => ({
-    older: await at(first - 1),
-    newer: await at(last),
+  const openStatePair = async ({ first, last }: RevisionSpan) => ({
+    older: await sourceAt(first - 1),
+    newer: await sourceAt(last),
   })
-  const outer = await around(outerSpan(revisions))
+  const outerStates = await openStatePair(outerSpan(revisions))
   const keys = ranges.slice(0, 1).map(({ key }) => key)
   // Without one of them there is nothing to watch. What is wrong will be told by the comparison.
-  const asked = Promise.all([outer.newer.get(keys), outer.older.get(keys)])
-  const areThere = await asked.catch(() => undefined)
+  const probe = Promise.all([outerStates.newer.get(keys), outerStates.older.get(keys)])
+  const probeResult = await probe.catch(() => undefined)
   const options = { deadlineMs: ctx.globals.commandTimeoutMs }
-  const past = (span: PastSpan) =>
-    outer.older.changesUntil?.(span.range, span.to) ?? pastEvents(span, options)
-  const touched = areThere && (await keysOfSpans(past, ranges, revisions))
-  if (touched === undefined) return Promise.all(revisions.map(around))
+  const eventsInSpan = (span: PastSpan) =>
+    outerStates.older.changesUntil?.(span.range, span.to) ?? pastEvents(span, options)
+  const changedKeysBySpan = probeResult && (await groupKeysBySpan(eventsInSpan, ranges, revisions))
+  if (changedKeysBySpan === undefined) return Promise.all(revisions.map(openStatePair))
   return Promise.all(
-    touched.map(async ({ span, keys }) => {
-      const { older, newer } = await around(span)
-      return { older: narrowed(older, keys), newer: narrowed(newer, keys) }
+    changedKeysBySpan.map(async ({ span, keys }) => {
+      const { older, newer } = await openStatePair(span)
+      return { older: restrictToKeys(older, keys), newer: restrictToKeys(newer, keys) }
     }),
   )
 }
 
-async function* takenBack(
-  states: readonly States[],
-  changes: (states: States) => AsyncIterable<readonly Planned[]>,
-): AsyncGenerator<readonly Planned[], void, undefined> {
-  for (const around of states) yield* changes(around)
+async function* revertAll(
+  states: readonly StatePair[],
+  changes: (states: StatePair) => AsyncIterable<readonly PlanItem[]>,
+): AsyncGenerator<readonly PlanItem[], void, undefined> {
+  for (const statePair of states) yield* changes(statePair)
 }
 
 /**
  * What revisions did that the cluster has compacted since, from the old values that this machine
  * has kept. Undefined: the cluster has them still, or they are not known here.
  */
-async function forgottenPast(
+async function loadCompactedChanges(
   ctx: CommandContext,
-  { prefix }: Level,
-  revisions: readonly Revisions[],
-): Promise<SavedPast | undefined> {
-  const place = pastFolder(ctx)
-  if (place === undefined) return undefined
+  { prefix }: KeyDirectory,
+  revisions: readonly RevisionSpan[],
+): Promise<UndoLog | undefined> {
+  const folder = undoLocation(ctx)
+  if (folder === undefined) return undefined
   const { kv } = await ctx.connect()
   // A user may be allowed to read nothing else.
   const key = prefix.length === 0 ? Buffer.of(0) : prefix
   const call = { deadlineMs: ctx.globals.commandTimeoutMs }
-  const oldest = Math.min(...revisions.map(({ first }) => first)) - 1
+  const oldestRevision = Math.min(...revisions.map(({ first }) => first)) - 1
   try {
-    await kv.range({ key, revision: String(oldest) }, call)
+    await kv.range({ key, revision: String(oldestRevision) }, call)
     return undefined
   } catch (error) {
     // What else is wrong will be told by the way that needs no file.
@@ -151,6 +162,6 @@ async function forgottenPast(
     endpoints: await ctx.endpoints(),
     revision: Number(header?.revision),
   }
-  const { savedPast } = await import('../../data/keyspace/saved-past.js')
-  return savedPast(place, cluster, revisions)
+  const { findUndoLog } = await import('../../data/keyspace/undo-log.js')
+  return findUndoLog(folder, cluster, revisions)
 }

@@ -6,17 +6,17 @@ import type { LogLevel } from '../../platform/log.js'
 import { startCluster, startServer } from '../../sdk/test-server/library.js'
 import type { ServerConfig } from '../../server/config.js'
 import { portTlsSettings } from '../../server/settings.js'
-import { runToEnd } from '../framework/child.js'
+import { runInForeground } from '../framework/child-process.js'
 import {
   type CommandContext,
   type CommandLine,
   defineCommand,
   type Environment,
   UsageError,
-} from '../framework/context.js'
-import { count } from '../framework/values.js'
-import { serverSettings, serverWords } from './server/flags.js'
-import { givenTexts, inertSettings, type Named } from './server/setting.js'
+} from '../framework/command.js'
+import { parseSafeInt } from '../framework/flag-values.js'
+import { declareServerFlags, parseServerSettings } from './server/flags.js'
+import { createFlagLookup, type SettingDescription, unsupportedSettings } from './server/setting.js'
 
 export interface RunOptions {
   port: number
@@ -27,10 +27,10 @@ export interface RunOptions {
   command: readonly string[]
 }
 
-const nameOf = ({ flag }: Named): string => flag
+const flagName = ({ flag }: SettingDescription): string => flag
 
 /** Where the server is and what it keeps is decided here. */
-const decided = [
+const excludedFlags = [
   'name',
   'data-dir',
   'wal-dir',
@@ -51,14 +51,17 @@ const decided = [
   'experimental-compact-hash-check-enabled',
   'compact-hash-check-time',
   'unsafe-no-fsync',
-  ...Object.values(portTlsSettings).map(nameOf),
-  ...['log-outputs', 'log-format', 'enable-log-rotation', 'log-rotation-config-json'],
+  ...Object.values(portTlsSettings).map(flagName),
+  'log-outputs',
+  'log-format',
+  'enable-log-rotation',
+  'log-rotation-config-json',
   // A variable of theirs is for another server, and may be one that this server refuses.
-  ...inertSettings.map(nameOf),
+  ...unsupportedSettings.map(flagName),
 ]
 
 /** On a busy machine warnings of slow requests would stand between the lines of the tests. */
-const patient = {
+const noSlowRequestWarnings = {
   warningApplyDurationMs: Number.POSITIVE_INFINITY,
   warningUnaryRequestDurationMs: Number.POSITIVE_INFINITY,
 } as const satisfies Partial<ServerConfig>
@@ -74,14 +77,23 @@ export function runOptions(
   const { port, members = 1 } = flags
   if (members < 1) throw new UsageError('run needs at least one member')
   if (members > 1 && port !== 0) throw new UsageError('--port is for a single member')
-  const { given, log } = serverSettings(givenTexts(flags, env), {
+  const { overrides, log } = parseServerSettings(createFlagLookup(flags, env), {
     logLevel: 'warn',
-    except: decided,
+    except: excludedFlags,
   })
-  return { port, members, config: { ...patient, ...given }, logLevel: log.level, command: args }
+  return {
+    port,
+    members,
+    config: { ...noSlowRequestWarnings, ...overrides },
+    logLevel: log.level,
+    command: args,
+  }
 }
 
-function started(ctx: CommandContext, { port, members, config, logLevel }: RunOptions) {
+function startTemporaryServer(
+  ctx: CommandContext,
+  { port, members, config, logLevel }: RunOptions,
+) {
   const log = { level: logLevel, write: (line: string): void => ctx.warn(line) }
   return members > 1
     ? startCluster({ size: members, config, log })
@@ -89,7 +101,7 @@ function started(ctx: CommandContext, { port, members, config, logLevel }: RunOp
 }
 
 /** What would lead a client elsewhere, or make it expect more than this server has. */
-const misleading = [
+const conflictingVariables = [
   'ETCDCTL_CACERT',
   'ETCDCTL_CERT',
   'ETCDCTL_KEY',
@@ -101,22 +113,25 @@ const misleading = [
   'TSCTL_CONTEXT',
 ]
 
-const inherited = (env: Environment): Environment =>
-  Object.fromEntries(Object.entries(env).filter(([name]) => !misleading.includes(name)))
+const withoutConflictingVariables = (env: Environment): Environment =>
+  Object.fromEntries(Object.entries(env).filter(([name]) => !conflictingVariables.includes(name)))
 
 export const runCommand = defineCommand({
-  words: (command) =>
-    serverWords(
+  declareArgs: (command) =>
+    declareServerFlags(
       command
         .argument('<command>')
         .argument('[args...]')
-        .option('--port <int>', 'port of the server; 0: a free one', count, 0)
-        .option('--members <int>', 'members of a cluster on this machine', count, 1),
-      { except: decided },
+        .option('--port <int>', 'port of the server; 0: a free one', parseSafeInt, 0)
+        .option('--members <int>', 'members of a cluster on this machine', parseSafeInt, 1),
+      { except: excludedFlags },
     ),
   options: runOptions,
   async run(ctx, options) {
-    await using server = await started(ctx, options)
-    await runToEnd(ctx, options.command, { ...inherited(ctx.env), ...server.env() })
+    await using server = await startTemporaryServer(ctx, options)
+    await runInForeground(ctx, options.command, {
+      ...withoutConflictingVariables(ctx.env),
+      ...server.env(),
+    })
   },
 })

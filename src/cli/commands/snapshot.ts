@@ -2,32 +2,32 @@
 // Those that need no server stand here too, where etcdctl had them up to 3.5: later releases keep
 // them in etcdutl.
 
+import { awaitBoth } from '../../data/snapshot/await-both.js'
 import { digestProblem } from '../../data/snapshot/digest.js'
 import { snapshotHashKv } from '../../data/snapshot/hashkv.js'
 import { snapshotStatus } from '../../data/snapshot/status.js'
-import { together } from '../../data/snapshot/together.js'
 import { verifySnapshot } from '../../data/snapshot/verify.js'
-import { CommandError, defineCommand, defineGroup, UsageError } from '../framework/context.js'
+import { CommandError, defineCommand, defineGroup, UsageError } from '../framework/command.js'
+import { parseInt64 } from '../framework/flag-values.js'
 import { withSpinner } from '../framework/progress-line.js'
-import { int64 } from '../framework/values.js'
 import { restoreCommand } from './snapshot/restore.js'
 import { saveCommand } from './snapshot/save.js'
 
-function fileOptions(what: string, args: readonly string[]) {
+function fileOptions(commandName: string, args: readonly string[]) {
   const [file, ...rest] = args
   if (file === undefined || rest.length > 0) {
-    throw new UsageError(`${what} requires exactly one argument`)
+    throw new UsageError(`${commandName} requires exactly one argument`)
   }
   return { file }
 }
 
 export const statusCommand = defineCommand({
-  words: (command) => command.argument('<filename>'),
+  declareArgs: (command) => command.argument('<filename>'),
   options: (_flags, args) => fileOptions('snapshot status', args),
   async run(ctx, { file }) {
     const { files } = ctx
     const [status, problem] = await withSpinner(ctx, `Reading ${file}`, (progress) =>
-      together(snapshotStatus(file, { files, progress }), digestProblem(file, { files })),
+      awaitBoth(snapshotStatus(file, { files, progress }), digestProblem(file, { files })),
     )
     await ctx.print({ kind: 'snapshotStatus', status })
     // The pages may be in order and a value damaged all the same: the figures are of what is there.
@@ -36,7 +36,7 @@ export const statusCommand = defineCommand({
 })
 
 const verifyCommand = defineCommand({
-  words: (command) => command.argument('<filename>'),
+  declareArgs: (command) => command.argument('<filename>'),
   options: (_flags, args) => fileOptions('snapshot verify', args),
   async run(ctx, { file }) {
     const { files } = ctx
@@ -52,10 +52,10 @@ const verifyCommand = defineCommand({
 })
 
 export const hashKvCommand = defineCommand({
-  words: (command) =>
+  declareArgs: (command) =>
     command
       .argument('<filename>')
-      .option('--rev <int>', 'history up to this revision; 0: all', int64, 0n),
+      .option('--rev <int>', 'history up to this revision; 0: all', parseInt64, 0n),
   options({ rev }, args) {
     const [file] = args
     if (file === undefined || args.length > 1) {
@@ -69,7 +69,7 @@ export const hashKvCommand = defineCommand({
   },
 })
 
-const fileCommands = {
+const offlineCommands = {
   status: {
     summary: 'Prints hash, revision, number of keys, size and version of a snapshot file',
     command: statusCommand,
@@ -93,8 +93,8 @@ export const snapshotCommand = defineGroup({
     summary: 'Stores a snapshot of the database of an endpoint in a file',
     command: saveCommand,
   },
-  ...fileCommands,
+  ...offlineCommands,
 })
 
 /** Those that need no server, as etcdutl has them. */
-export const snapshotFileCommand = defineGroup(fileCommands)
+export const snapshotFileCommand = defineGroup(offlineCommands)

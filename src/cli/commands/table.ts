@@ -1,11 +1,12 @@
 // table.ts: every command there is: its name, a summary, the group that help lists it in, and how
 // to load it. Only the module of the word that was typed is loaded, so that no command pays for
 // the others. The order is the one in which etcdctl makes suggestions.
-import { type Entry, groups } from '../framework/find.js'
+import { type CommandEntry, helpSections } from '../framework/resolve-command.js'
 
-const [kv, browsing, moving, maintenance, concurrency, authentication, utility, server] = groups
+const [kv, browsing, moving, maintenance, concurrency, authentication, utility, server] =
+  helpSections
 
-export const table: readonly Entry[] = [
+export const table: readonly CommandEntry[] = [
   {
     name: 'get',
     summary: 'Prints a key or a range of keys',
@@ -70,49 +71,49 @@ export const table: readonly Entry[] = [
     name: 'wait',
     summary: 'Waits until a key exists, is gone, or has a value',
     group: kv,
-    isOurs: true,
+    isTsctlOnly: true,
     load: async () => (await import('./wait.js')).waitCommand,
   },
   {
     name: 'edit',
     summary: 'Opens the value of a key in an editor',
     group: kv,
-    isOurs: true,
+    isTsctlOnly: true,
     load: async () => (await import('./edit.js')).editCommand,
   },
   {
     name: 'export',
     summary: 'Prints keys with their values for a file',
     group: moving,
-    isOurs: true,
+    isTsctlOnly: true,
     load: async () => (await import('./export.js')).exportCommand,
   },
   {
     name: 'import',
     summary: 'Writes the keys of a file',
     group: moving,
-    isOurs: true,
+    isTsctlOnly: true,
     load: async () => (await import('./import.js')).importCommand,
   },
   {
     name: 'rollback',
     summary: 'Restores changed or deleted keys',
     group: moving,
-    isOurs: true,
+    isTsctlOnly: true,
     load: async () => (await import('./rollback.js')).rollbackCommand,
   },
   {
     name: 'copy',
     summary: 'Copies keys below another prefix or into another cluster',
     group: moving,
-    isOurs: true,
+    isTsctlOnly: true,
     load: async () => (await import('./copy.js')).copyCommand,
   },
   {
     name: 'env',
     summary: 'Runs a command with keys as its environment variables',
     group: moving,
-    isOurs: true,
+    isTsctlOnly: true,
     load: async () => (await import('./env.js')).envCommand,
   },
   {
@@ -209,91 +210,91 @@ export const table: readonly Entry[] = [
     name: 'ls',
     summary: 'Lists the names one level below a prefix',
     group: browsing,
-    isOurs: true,
+    isTsctlOnly: true,
     load: async () => (await import('./ls.js')).lsCommand,
   },
   {
     name: 'find',
     summary: 'Finds keys by name, value, size, revision or lease',
     group: browsing,
-    isOurs: true,
+    isTsctlOnly: true,
     load: async () => (await import('./find.js')).findCommand,
   },
   {
     name: 'du',
     summary: 'Prints how much space each name below a prefix takes',
     group: browsing,
-    isOurs: true,
+    isTsctlOnly: true,
     load: async () => (await import('./du.js')).duCommand,
   },
   {
     name: 'history',
     summary: 'Prints all changes of a key that the cluster still has',
     group: browsing,
-    isOurs: true,
+    isTsctlOnly: true,
     load: async () => (await import('./history.js')).historyCommand,
   },
   {
     name: 'diff',
     summary: 'Compares keys with an older revision, a backup or another cluster',
     group: browsing,
-    isOurs: true,
+    isTsctlOnly: true,
     load: async () => (await import('./diff.js')).diffCommand,
   },
   {
     name: 'backup',
     summary: 'Commands about backups that keep every change',
     group: maintenance,
-    isOurs: true,
+    isTsctlOnly: true,
     load: async () => (await import('./backup.js')).backupCommand,
   },
   {
     name: 'status',
     summary: 'Prints the state of the cluster and of each member',
     group: maintenance,
-    isOurs: true,
+    isTsctlOnly: true,
     load: async () => (await import('./status.js')).statusCommand,
   },
   {
     name: 'browse',
     summary: 'Shows keys and their history in the terminal, and changes them',
     group: browsing,
-    isOurs: true,
+    isTsctlOnly: true,
     load: async () => (await import('./browse.js')).browseCommand,
   },
   {
     name: 'ui',
     summary: 'Shows keys, their history and the cluster in the browser',
     group: browsing,
-    isOurs: true,
+    isTsctlOnly: true,
     load: async () => (await import('./ui.js')).uiCommand,
   },
   {
     name: 'context',
     summary: 'Commands about named clusters',
     group: utility,
-    isOurs: true,
+    isTsctlOnly: true,
     load: async () => (await import('./context.js')).contextCommand,
   },
   {
     name: 'doctor',
     summary: 'Finds out why a cluster does not work, and what helps',
     group: maintenance,
-    isOurs: true,
+    isTsctlOnly: true,
     load: async () => (await import('./doctor.js')).doctorCommand,
   },
   {
     name: 'server',
     summary: 'Runs one member of a cluster: the server in this package',
     group: server,
-    isOurs: true,
+    isTsctlOnly: true,
     load: async () => (await import('./server.js')).serverCommand,
   },
   {
     name: 'run',
     summary: 'Runs a command with its own server, which keeps its data in memory',
     group: server,
-    isOurs: true,
+    isTsctlOnly: true,
     load: async () => (await import('./server.js')).runCommand,
   },
 ]

@@ -13,55 +13,66 @@ import {
   CommandError,
   defineCommand,
   UsageError,
-} from '../framework/context.js'
-import type { Declaration, FlagsOf } from '../framework/parse.js'
-import { lines } from '../framework/typed-lines.js'
-import { blank, parseCompare } from './txn/compare.js'
-import { doubtInCompare, parseOperation } from './txn/operation.js'
+} from '../framework/command.js'
+import { readLines } from '../framework/input-lines.js'
+import type { ArgsDeclaration, FlagsOf } from '../framework/parse.js'
+import { goWhitespaceClass, parseCompare } from './txn/compare.js'
+import { compareWarning, parseOperation } from './txn/operation.js'
 
-type TxnFlags = FlagsOf<typeof words>
+type TxnFlags = FlagsOf<typeof declareFlags>
 
 export interface TxnOptions {
   /** Say what is expected next. */
   interactive: boolean
   /** The transaction as flags have it; undefined: it is read from standard input. */
-  given:
+  fromFlags:
     | { compares: readonly string[]; success: readonly string[]; failure: readonly string[] }
     | undefined
 }
 
-const words = (command: Declaration) =>
+const declareFlags = (command: ArgsDeclaration) =>
   command
     .option('-i, --interactive', 'print what input comes next', false)
-    .option('--if <compare>', 'a comparison; can be repeated. No input is read then', more, [])
-    .option('--then <request>', 'what to do if all comparisons are true', more, [])
-    .option('--else <request>', 'what to do if one is false; default: exit code 7', more, [])
+    .option(
+      '--if <compare>',
+      'a comparison; can be repeated. No input is read then',
+      appendValue,
+      [],
+    )
+    .option('--then <request>', 'what to do if all comparisons are true', appendValue, [])
+    .option('--else <request>', 'what to do if one is false; default: exit code 7', appendValue, [])
 
 export const txnCommand = defineCommand({
-  words,
+  declareArgs: declareFlags,
   options: txnOptions,
   async run(ctx, options) {
-    const { interactive, given } = options
-    if (given !== undefined) return runGiven(ctx, given)
+    const { interactive, fromFlags } = options
+    if (fromFlags !== undefined) return runFromFlags(ctx, fromFlags)
     const { kv } = await ctx.connect()
-    const input = counted(lines(ctx.input))
-    const doubt = (text: string): void => ctx.warn(`txn, line ${input.count}: ${text}\n`)
-    const section = async <T>(title: string, read: (line: string) => T | Promise<T>) => {
+    const input = withLineCount(readLines(ctx.input))
+    const onWarning = (text: string): void => ctx.warn(`txn, line ${input.count}: ${text}\n`)
+    const promptAndReadSection = async <T>(
+      title: string,
+      parseLine: (line: string) => T | Promise<T>,
+    ) => {
       if (interactive) await ctx.write(`${title}:\n`)
-      return readSection(input, read)
+      return readSection(input, parseLine)
     }
-    const operation = (line: string) => parseOperation({ ...plain(ctx), doubt }, line)
+    const parseOperationLine = (line: string) =>
+      parseOperation({ ...operationContext(ctx), onWarning }, line)
     const request = {
-      compare: await section('compares', (line) => compare(line, doubt)),
-      success: await section('success requests (get, put, del)', operation),
-      failure: await section('failure requests (get, put, del)', operation),
+      compare: await promptAndReadSection('compares', (line) =>
+        parseCompareWithWarning(line, onWarning),
+      ),
+      success: await promptAndReadSection('success requests (get, put, del)', parseOperationLine),
+      failure: await promptAndReadSection('failure requests (get, put, del)', parseOperationLine),
     }
     await ctx.print({ kind: 'txn', response: await kv.txn(request) })
   },
 })
 
-const more = (text: string, before: readonly string[] | undefined): readonly string[] => [
-  ...(before ?? []),
+const appendValue = (text: string, previous: readonly string[] | undefined): readonly string[] => [
+  ...(previous ?? []),
   text,
 ]
 
@@ -69,26 +80,27 @@ function txnOptions(flags: TxnFlags, args: readonly string[]): TxnOptions {
   if (args.length > 0) throw new UsageError('txn command does not accept argument')
   const { interactive, if: compares = [], then: success = [], else: failure = [] } = flags
   if (compares.length + success.length + failure.length === 0) {
-    return { interactive, given: undefined }
+    return { interactive, fromFlags: undefined }
   }
   if (success.length === 0) throw new UsageError('txn: --then says what to do')
-  return { interactive: false, given: { compares, success, failure } }
+  return { interactive: false, fromFlags: { compares, success, failure } }
 }
 
-async function runGiven(
+async function runFromFlags(
   ctx: CommandContext,
-  { compares, success, failure }: NonNullable<TxnOptions['given']>,
+  { compares, success, failure }: NonNullable<TxnOptions['fromFlags']>,
 ): Promise<void> {
-  const doubt = (text: string): void => ctx.warn(`txn: ${text}\n`)
-  const operations = async (lines: readonly string[]) => {
+  const onWarning = (text: string): void => ctx.warn(`txn: ${text}\n`)
+  const parseOperations = async (lines: readonly string[]) => {
     const parsed = []
-    for (const line of lines) parsed.push(await parseOperation({ ...plain(ctx), doubt }, line))
+    for (const line of lines)
+      parsed.push(await parseOperation({ ...operationContext(ctx), onWarning }, line))
     return parsed
   }
   const request = {
-    compare: compares.map((line) => compare(line, doubt)),
-    success: await operations(success),
-    failure: await operations(failure),
+    compare: compares.map((line) => parseCompareWithWarning(line, onWarning)),
+    success: await parseOperations(success),
+    failure: await parseOperations(failure),
   }
   const { kv } = await ctx.connect()
   const response = await kv.txn(request, ctx.commandBudget()())
@@ -96,21 +108,24 @@ async function runGiven(
   if (!response.succeeded && failure.length === 0) throw new CommandError('', { exitCode: 7 })
 }
 
-const plain = ({ warn, clock }: CommandContext) => ({ warn, clock })
+const operationContext = ({ warn, clock }: CommandContext) => ({ warn, clock })
 
-function compare(line: string, doubt: (text: string) => void): ReturnType<typeof parseCompare> {
-  const text = doubtInCompare(line)
-  if (text !== undefined) doubt(text)
+function parseCompareWithWarning(
+  line: string,
+  onWarning: (text: string) => void,
+): ReturnType<typeof parseCompare> {
+  const text = compareWarning(line)
+  if (text !== undefined) onWarning(text)
   return parseCompare(line)
 }
 
-interface Counted {
+interface LineReader {
   /** Lines so far: the number of the last one. */
   count: number
   next(): Promise<IteratorResult<string>>
 }
 
-function counted(input: AsyncIterator<string>): Counted {
+function withLineCount(input: AsyncIterator<string>): LineReader {
   const lines = {
     count: 0,
     next() {
@@ -122,7 +137,7 @@ function counted(input: AsyncIterator<string>): Counted {
 }
 
 /** What each line up to the next empty one stands for. */
-async function readSection<T>(input: Counted, read: (line: string) => T | Promise<T>) {
+async function readSection<T>(input: LineReader, parseLine: (line: string) => T | Promise<T>) {
   const items: T[] = []
   for (;;) {
     const next = await input.next()
@@ -130,10 +145,10 @@ async function readSection<T>(input: Counted, read: (line: string) => T | Promis
       const hint = 'a transaction has three sections, each ended by an empty line'
       throw Object.assign(new CommandError('EOF', { exitCode: 3 }), { hint })
     }
-    const line = next.value.replace(outerBlanks, '')
+    const line = next.value.replace(surroundingWhitespace, '')
     if (line === '') return items
-    items.push(await read(line))
+    items.push(await parseLine(line))
   }
 }
 
-const outerBlanks = new RegExp(`^${blank}+|${blank}+$`, 'gu')
+const surroundingWhitespace = new RegExp(`^${goWhitespaceClass}+|${goWhitespaceClass}+$`, 'gu')

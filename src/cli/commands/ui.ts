@@ -1,20 +1,24 @@
 // ui [key|prefix]: a page in the browser, served from this machine to this machine: keys by level,
 // at every moment that is known, with their history; what takes the space; how the members are; who
 // may do what. It changes nothing unless --write is given.
-import { defineCommand, UsageError } from '../framework/context.js'
-import { fromHelp, sourceWord } from '../framework/sources.js'
-import { count, ValueError } from '../framework/values.js'
+import { defineCommand, UsageError } from '../framework/command.js'
+import { parseSafeInt, ValueError } from '../framework/flag-values.js'
+import { fromFlagHelp, parseSourceFlag } from '../framework/sources.js'
 import { openBrowser } from './ui/browser.js'
-import { type From, openDesks } from './ui/desk.js'
-import { servePage } from './ui/http.js'
+import { serveWebUi } from './ui/http.js'
+import { type FromFlag, openSessions } from './ui/sessions.js'
 
 export const uiCommand = defineCommand({
-  words: (command) =>
+  declareArgs: (command) =>
     command
       .argument('[key|prefix]')
-      .option('--from <source>', fromHelp, (text): From => ({ word: sourceWord(text), text }))
+      .option(
+        '--from <source>',
+        fromFlagHelp,
+        (text): FromFlag => ({ spec: parseSourceFlag(text), text }),
+      )
       .option('--write', 'allow the page to change keys, always after a preview', false)
-      .option('--port <int>', 'port of the page on 127.0.0.1; 0: a free one', port, 0)
+      .option('--port <int>', 'port of the page on 127.0.0.1; 0: a free one', parsePort, 0)
       .option('--no-open', 'print the address and open no browser'),
   options(flags, args) {
     const [path = '', ...rest] = args
@@ -27,29 +31,29 @@ export const uiCommand = defineCommand({
   async run(ctx, options) {
     const { path, write: canWrite } = options
     ctx.catchInterrupts()
-    const desks = await openDesks(ctx, { from: options.from, path, canWrite })
+    const sessions = await openSessions(ctx, { from: options.from, path, canWrite })
     const { page } = await import('../ui/web/assets.js')
-    const served = await servePage(ctx, { desks, page, port: options.port })
+    const server = await serveWebUi(ctx, { sessions, page, port: options.port })
     try {
-      await ctx.write(`${served.address}\n`)
+      await ctx.write(`${server.url}\n`)
       // The browser takes a moment to come, and finds the answer to its first question.
-      const { answers } = await desks.at(undefined)
-      answers.start({ hasRows: true }).catch(() => undefined)
-      if (ctx.isWatched) ctx.warn('Ctrl-C ends it. The address works on this machine alone.\n')
-      if (!options.noOpen && ctx.isWatched) openBrowser(served.address, ctx.env)
+      const { methods } = await sessions.get(undefined)
+      methods.start({ includeRows: true }).catch(() => undefined)
+      if (ctx.isInteractive) ctx.warn('Ctrl-C ends it. The address works on this machine alone.\n')
+      if (!options.noOpen && ctx.isInteractive) openBrowser(server.url, ctx.env)
       await new Promise<void>((resolve) => {
         if (ctx.signal.aborted) resolve()
         ctx.signal.addEventListener('abort', () => resolve())
       })
     } finally {
-      await served.close()
-      await desks.close()
+      await server.close()
+      await sessions.close()
     }
   },
 })
 
-function port(text: string): number {
-  const number = count(text)
-  if (number <= 65535) return number
+function parsePort(text: string): number {
+  const value = parseSafeInt(text)
+  if (value <= 65535) return value
   throw new ValueError('the largest port is 65535')
 }

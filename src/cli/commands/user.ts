@@ -1,25 +1,25 @@
 // user add|delete|get|list|passwd|grant-role|revoke-role: who may come in, and in which roles.
-import { type CommandContext, defineGroup, subcommand, UsageError } from '../framework/context.js'
-import { refuseMix } from '../framework/one-cluster.js'
-import type { Declaration } from '../framework/parse.js'
-import { nameArgument, textArgument } from '../framework/text-argument.js'
-import { localPath } from '../framework/values.js'
-import type { RoleAnswer } from '../output/result.js'
+import { type CommandContext, defineGroup, subcommand, UsageError } from '../framework/command.js'
+import { parseLocalPath } from '../framework/flag-values.js'
+import type { ArgsDeclaration } from '../framework/parse.js'
+import { requireSingleCluster } from '../framework/single-cluster.js'
+import { requireNameArg, requireUtf8 } from '../framework/text-argument.js'
+import type { RoleResponse } from '../output/result.js'
 
 export interface UserOptions {
   user: string
 }
 
-function userOptions(word: string) {
+function userOptions(commandName: string) {
   return (_flags: unknown, args: readonly string[]): UserOptions => ({
-    user: nameArgument(args, `user ${word} command requires user name as its argument`),
+    user: requireNameArg(args, `user ${commandName} command requires user name as its argument`),
   })
 }
 
 /** Where the password of a user comes from. A line of input is one word, without a prompt. */
 export type PasswordSource = { known: string } | 'nowhere' | 'prompt' | 'input'
 
-export interface AddOptions extends UserOptions {
+export interface UserAddOptions extends UserOptions {
   password: PasswordSource
 }
 
@@ -32,63 +32,67 @@ interface AddFlags extends InteractiveFlags {
   noPassword: boolean
 }
 
-export function userAddOptions(flags: AddFlags, args: readonly string[]): AddOptions {
-  const name = nameArgument(args, 'user add command requires user name as its argument')
+export function userAddOptions(flags: AddFlags, args: readonly string[]): UserAddOptions {
+  const name = requireNameArg(args, 'user add command requires user name as its argument')
   if (flags.noPassword) return { user: name, password: 'nowhere' }
   const { newUserPassword } = flags
   if (newUserPassword !== '') {
-    return { user: name, password: { known: textArgument(newUserPassword) } }
+    return { user: name, password: { known: requireUtf8(newUserPassword) } }
   }
-  const colon = name.indexOf(':')
-  if (colon < 0) return { user: name, password: askedFor(flags) }
-  if (colon === 0) throw new UsageError('empty user name is not allowed')
-  return { user: name.slice(0, colon), password: { known: name.slice(colon + 1) } }
+  const colonIndex = name.indexOf(':')
+  if (colonIndex < 0) return { user: name, password: passwordSourceOf(flags) }
+  if (colonIndex === 0) throw new UsageError('empty user name is not allowed')
+  return { user: name.slice(0, colonIndex), password: { known: name.slice(colonIndex + 1) } }
 }
 
-const askedFor = ({ interactive }: InteractiveFlags): PasswordSource =>
+const passwordSourceOf = ({ interactive }: InteractiveFlags): PasswordSource =>
   interactive ? 'prompt' : 'input'
 
 /** Asks before anything is connected to: a person may take longer than a connection lasts. */
-async function passwordFrom(ctx: CommandContext, { user, password }: AddOptions): Promise<string> {
+async function readPassword(
+  ctx: CommandContext,
+  { user, password }: UserAddOptions,
+): Promise<string> {
   if (password === 'nowhere') return ''
-  if (password === 'prompt') return textArgument(await askTwice(ctx, user))
+  if (password === 'prompt') return requireUtf8(await promptWithConfirmation(ctx, user))
   if (password !== 'input') return password.known
-  const [word = ''] = (await ctx.askPassword()).split(/\s/, 1)
-  return textArgument(word)
+  const [firstWord = ''] = (await ctx.promptPassword()).split(/\s/, 1)
+  return requireUtf8(firstWord)
 }
 
-async function askTwice(ctx: CommandContext, user: string): Promise<string> {
-  const first = await ctx.askPassword(`Password of ${user}: `)
+async function promptWithConfirmation(ctx: CommandContext, user: string): Promise<string> {
+  const first = await ctx.promptPassword(`Password of ${user}: `)
   if (first === '') throw new UsageError('empty password')
-  const again = await ctx.askPassword(`Type password of ${user} again for confirmation: `)
-  if (again !== first) throw new UsageError('given passwords are different')
+  const confirmation = await ctx.promptPassword(`Type password of ${user} again for confirmation: `)
+  if (confirmation !== first) throw new UsageError('given passwords are different')
   return first
 }
 
-function userRoleOptions(complaint: string) {
+function userRoleOptions(usageMessage: string) {
   return (_flags: unknown, args: readonly string[]): UserOptions & { role: string } => {
     const [user, role, ...rest] = args
-    if (user === undefined || role === undefined || rest.length > 0) throw new UsageError(complaint)
-    return { user: textArgument(user), role: textArgument(role) }
+    if (user === undefined || role === undefined || rest.length > 0)
+      throw new UsageError(usageMessage)
+    return { user: requireUtf8(user), role: requireUtf8(role) }
   }
 }
 
-const withName = <Flags>(command: Declaration<Flags>) => command.argument('<user name>')
+const withName = <Flags>(command: ArgsDeclaration<Flags>) => command.argument('<user name>')
 
-const withInteractive = <Flags>(command: Declaration<Flags>) =>
+const withInteractive = <Flags>(command: ArgsDeclaration<Flags>) =>
   command.option('--interactive', 'ask for the password; otherwise read one word of input', true)
 
 export const userCommand = defineGroup({
   add: subcommand('Creates a user', {
-    words: (command) =>
+    declareArgs: (command) =>
       withInteractive(command.argument('<user name or user:password>'))
         .option('--new-user-password <string>', 'the password of the new user', '')
         .option('--no-password', 'a user without a password, known by its certificate', false),
     options: userAddOptions,
     async run(ctx, options) {
-      await refuseMix(ctx)
+      await requireSingleCluster(ctx)
       const { user } = options
-      const password = await passwordFrom(ctx, options)
+      const password = await readPassword(ctx, options)
       const noPassword = options.password === 'nowhere'
       const { auth } = await ctx.connect()
       const request = { name: user, password, options: { no_password: noPassword } }
@@ -97,17 +101,18 @@ export const userCommand = defineGroup({
     },
   }),
   delete: subcommand('Deletes a user', {
-    words: withName,
+    declareArgs: withName,
     options: userOptions('delete'),
     async run(ctx, { user }) {
-      await refuseMix(ctx)
+      await requireSingleCluster(ctx)
       const { auth } = await ctx.connect()
       const response = await auth.userDelete({ name: user }, ctx.commandBudget()())
       await ctx.print({ kind: 'userDelete', user, response })
     },
   }),
   get: subcommand('Prints the roles of a user', {
-    words: (command) => withName(command).option('--detail', 'print what each role allows', false),
+    declareArgs: (command) =>
+      withName(command).option('--detail', 'print what each role allows', false),
     options({ detail }, args) {
       return { ...userOptions('get')(undefined, args), detail }
     },
@@ -117,7 +122,7 @@ export const userCommand = defineGroup({
       const budget = ctx.commandBudget()
       const response = await auth.userGet({ name: user }, budget())
       if (!detail) return ctx.print({ kind: 'userGet', user, response })
-      const roles: RoleAnswer[] = []
+      const roles: RoleResponse[] = []
       for (const role of response.roles) {
         roles.push({ role, response: await auth.roleGet({ role }, budget()) })
       }
@@ -125,10 +130,10 @@ export const userCommand = defineGroup({
     },
   }),
   'grant-role': subcommand('Grants a role to a user', {
-    words: (command) => withName(command).argument('<role name>'),
+    declareArgs: (command) => withName(command).argument('<role name>'),
     options: userRoleOptions('user grant command requires user name and role name as its argument'),
     async run(ctx, options) {
-      await refuseMix(ctx)
+      await requireSingleCluster(ctx)
       const { user, role } = options
       const { auth } = await ctx.connect()
       const response = await auth.userGrantRole({ user, role }, ctx.commandBudget()())
@@ -145,13 +150,17 @@ export const userCommand = defineGroup({
     },
   }),
   passwd: subcommand('Changes the password of a user', {
-    words: (command) =>
+    declareArgs: (command) =>
       withInteractive(withName(command))
-        .option('--data-dir <string>', 'change it in the directory of a stopped member', localPath)
+        .option(
+          '--data-dir <string>',
+          'change it in the directory of a stopped member',
+          parseLocalPath,
+        )
         .option(
           '--wal-dir <string>',
           'directory of its log; default: member/wal in --data-dir',
-          localPath,
+          parseLocalPath,
         ),
     options(flags, args) {
       const { dataDir, walDir } = flags
@@ -161,15 +170,15 @@ export const userCommand = defineGroup({
         throw new UsageError('--wal-dir is for a stopped member, which --data-dir names')
       }
       const user = userOptions('passwd')(undefined, args)
-      return { ...user, password: askedFor(flags), dataDir, walDir }
+      return { ...user, password: passwordSourceOf(flags), dataDir, walDir }
     },
     async run(ctx, options) {
-      await refuseMix(ctx)
-      const password = await passwordFrom(ctx, options)
+      await requireSingleCluster(ctx)
+      const password = await readPassword(ctx, options)
       const { user, dataDir, walDir } = options
       if (dataDir !== undefined) {
-        const { changeOffline } = await import('./user/offline-passwd.js')
-        return changeOffline(ctx, { user, password, dataDir, walDir })
+        const { changePasswordOffline } = await import('./user/offline-passwd.js')
+        return changePasswordOffline(ctx, { user, password, dataDir, walDir })
       }
       const { auth } = await ctx.connect()
       const request = { name: options.user, password }
@@ -178,10 +187,10 @@ export const userCommand = defineGroup({
     },
   }),
   'revoke-role': subcommand('Removes a role from a user', {
-    words: (command) => withName(command).argument('<role name>'),
+    declareArgs: (command) => withName(command).argument('<role name>'),
     options: userRoleOptions('user revoke-role requires user name and role name as its argument'),
     async run(ctx, options) {
-      await refuseMix(ctx)
+      await requireSingleCluster(ctx)
       const { user, role } = options
       const { auth } = await ctx.connect()
       const response = await auth.userRevokeRole({ name: user, role }, ctx.commandBudget()())

@@ -5,8 +5,14 @@ import type { Connection } from '../../connection/connection.js'
 import { ContextError } from '../../connection/errors.js'
 import type { Timer } from '../../platform/clock.js'
 import { Event_EventType } from '../../protocol/etcd/gen/kv.js'
-import { bytes, CommandError, defineCommand, goQuote, UsageError } from '../framework/context.js'
-import { shortDurationMs } from '../framework/values.js'
+import {
+  argToBytes,
+  CommandError,
+  defineCommand,
+  goQuote,
+  UsageError,
+} from '../framework/command.js'
+import { parseShortDurationMs } from '../framework/flag-values.js'
 
 export interface WaitOptions {
   key: string
@@ -17,7 +23,7 @@ export interface WaitOptions {
 }
 
 export const waitCommand = defineCommand({
-  words: (command) =>
+  declareArgs: (command) =>
     command
       .argument('<key>')
       .option('--deleted', 'wait until the key is gone', false)
@@ -26,7 +32,7 @@ export const waitCommand = defineCommand({
         command
           .createOption('--timeout <duration>', 'how long to wait; 0: for ever')
           .default(30_000, '30s')
-          .argParser(shortDurationMs),
+          .argParser(parseShortDurationMs),
       ),
   options(flags, args): WaitOptions {
     const [key, ...rest] = args
@@ -40,66 +46,76 @@ export const waitCommand = defineCommand({
   },
   async run(ctx, options) {
     const { key, until, timeoutMs } = options
-    const over = new AbortController()
+    const timeoutController = new AbortController()
     // To connect may take longer than a short wait, and is no part of it.
-    const looked = { isAnswered: false, isLate: false }
+    const progress = { hasResponse: false, isTimedOut: false }
     let timer: Timer | undefined
     if (timeoutMs > 0) {
       timer = ctx.clock.after(timeoutMs, () => {
-        looked.isLate = true
-        const moreMs = looked.isAnswered ? 0 : Math.max(0, ctx.globals.dialTimeoutMs - timeoutMs)
-        timer = ctx.clock.after(moreMs, () => over.abort())
+        progress.isTimedOut = true
+        const extraMs = progress.hasResponse
+          ? 0
+          : Math.max(0, ctx.globals.dialTimeoutMs - timeoutMs)
+        timer = ctx.clock.after(extraMs, () => timeoutController.abort())
       })
     }
-    const signal = AbortSignal.any([ctx.signal, over.signal])
+    const signal = AbortSignal.any([ctx.signal, timeoutController.signal])
     const connection = await ctx.connect()
     try {
-      if (await holds(connection, options, { signal, looked })) return
+      if (await waitForCondition(connection, options, { signal, progress })) return
     } catch (error) {
-      if (!over.signal.aborted) throw error
+      if (!timeoutController.signal.aborted) throw error
     } finally {
       timer?.cancel()
     }
     if (ctx.signal.aborted) return
-    if (!looked.isAnswered) {
+    if (!progress.hasResponse) {
       const cause = connection.lastConnectError ?? new ContextError('deadlineExceeded')
       const problem = `no server said whether ${goQuote(key)} exists within ${timeoutMs / 1000}s`
       throw new CommandError(problem, { exitCode: 2, cause })
     }
-    const what =
+    const keyState =
       until === 'deleted'
         ? 'still exists'
         : until === 'there'
           ? 'does not exist'
           : `does not have the value ${goQuote(until.value)}`
-    throw new CommandError(`${goQuote(key)} ${what} after ${timeoutMs / 1000}s`, { exitCode: 7 })
+    throw new CommandError(`${goQuote(key)} ${keyState} after ${timeoutMs / 1000}s`, {
+      exitCode: 7,
+    })
   },
 })
 
 /** False when the wait was ended. */
-async function holds(
+async function waitForCondition(
   connection: Connection,
   { key: name, until }: WaitOptions,
-  { signal, looked }: { signal: AbortSignal; looked: { isAnswered: boolean; isLate: boolean } },
+  {
+    signal,
+    progress,
+  }: { signal: AbortSignal; progress: { hasResponse: boolean; isTimedOut: boolean } },
 ): Promise<boolean> {
-  const key = bytes(name)
+  const key = argToBytes(name)
   const isMet = (value: Buffer | undefined): boolean =>
     until === 'deleted'
       ? value === undefined
-      : value !== undefined && (until === 'there' || value.equals(bytes(until.value)))
+      : value !== undefined && (until === 'there' || value.equals(argToBytes(until.value)))
   for (;;) {
     const { kvs, header } = await connection.kv.range({ key }, { signal })
-    looked.isAnswered = true
+    progress.hasResponse = true
     if (isMet(kvs[0]?.value)) return true
-    if (looked.isLate) return false
-    const next = String(BigInt(header?.revision ?? '0') + 1n)
+    if (progress.isTimedOut) return false
+    const nextRevision = String(BigInt(header?.revision ?? '0') + 1n)
     let isCompacted = false
-    for await (const answer of connection.watch({ key, start_revision: next }, { signal })) {
-      for (const { type, kv } of answer.events) {
+    for await (const response of connection.watch(
+      { key, start_revision: nextRevision },
+      { signal },
+    )) {
+      for (const { type, kv } of response.events) {
         if (isMet(type === Event_EventType.DELETE ? undefined : kv?.value)) return true
       }
-      isCompacted = answer.compact_revision !== '0'
-      if (answer.canceled && !isCompacted) throw new Error(answer.cancel_reason)
+      isCompacted = response.compact_revision !== '0'
+      if (response.canceled && !isCompacted) throw new Error(response.cancel_reason)
     }
     // What happened meanwhile is gone already: look again.
     if (!isCompacted) return false

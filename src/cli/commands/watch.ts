@@ -3,47 +3,60 @@
 //
 //   watch [flags] <key> [range_end] [-- command args…]
 import type { WatchResponse } from '../../protocol/etcd/gen/rpc.js'
-import { CommandError, defineCommand, UsageError } from '../framework/context.js'
-import { sayWaiting } from '../framework/waiting.js'
-import { followWatch, watchEnvironment, watchOptions, watchWords } from './watch/one-watch.js'
+import { CommandError, defineCommand, UsageError } from '../framework/command.js'
+import { scheduleWaitingNotice } from '../framework/waiting-notice.js'
+import {
+  declareWatchFlags,
+  followWatch,
+  watchEnvironment,
+  watchOptions,
+} from './watch/single-watch.js'
 
 export const watchCommand = defineCommand({
-  words: watchWords,
-  options(flags, args, { beforeSeparator, env }) {
+  declareArgs: declareWatchFlags,
+  options(flags, args, { positionalsBeforeSeparator, env }) {
     const environment = watchEnvironment(env)
     if (flags.interactive) return { interactive: environment }
-    return { watch: watchOptions(flags, { args, beforeSeparator }, environment) }
-  },
-  async run(ctx, work) {
-    if ('interactive' in work) {
-      const { runInteractiveWatch } = await import('./watch/interactive.js')
-      return runInteractiveWatch(ctx, work.interactive)
+    return {
+      watch: watchOptions(
+        flags,
+        { args, beforeSeparator: positionalsBeforeSeparator },
+        environment,
+      ),
     }
-    const { create, command, remembering, withTime } = work.watch
-    if (withTime) refuseTime(ctx.globals.writeOut)
+  },
+  async run(ctx, options) {
+    if ('interactive' in options) {
+      const { runInteractiveWatch } = await import('./watch/interactive.js')
+      return runInteractiveWatch(ctx, options.interactive)
+    }
+    const { create, command, resumable, withTime } = options.watch
+    if (withTime) checkFormatSupportsTime(ctx.globals.writeOut)
     const connection = await ctx.connect()
-    const isPlain = !Object.values(remembering).some((one) => one !== undefined && one !== false)
-    const watch = isPlain
+    const isSimpleWatch = !Object.values(resumable).some(
+      (option) => option !== undefined && option !== false,
+    )
+    const watch = isSimpleWatch
       ? connection.watch(create, { signal: ctx.signal })
-      : (await import('./watch/memory.js')).rememberingWatch(
+      : (await import('./watch/resumable.js')).resumableWatch(
           ctx,
           { connection, create },
-          remembering,
+          resumable,
         )
-    const stopSaying = sayWaiting(ctx, 'waiting for changes')
-    const onAnswer = ({ events }: WatchResponse): void => {
-      if (events.length > 0) stopSaying()
+    const cancelWaitingNotice = scheduleWaitingNotice(ctx, 'waiting for changes')
+    const onResponse = ({ events }: WatchResponse): void => {
+      if (events.length > 0) cancelWaitingNotice()
     }
-    const following = { command, withPrevious: create.prev_kv === true, withTime, onAnswer }
-    const { isCanceled } = await followWatch(ctx, watch, following).finally(stopSaying)
+    const followOptions = { command, withPrevious: create.prev_kv === true, withTime, onResponse }
+    const { isCanceled } = await followWatch(ctx, watch, followOptions).finally(cancelWaitingNotice)
     // A plain watch has no other end.
-    if (ctx.signal.aborted || !(isPlain || isCanceled)) return
+    if (ctx.signal.aborted || !(isSimpleWatch || isCanceled)) return
     throw new CommandError('watch is canceled by the server', { exitCode: 5 })
   },
 })
 
 /** These are the messages of the server, which have no time. */
-function refuseTime(format: string): void {
+function checkFormatSupportsTime(format: string): void {
   if (!['fields', 'json', 'protobuf'].includes(format)) return
   throw new UsageError(
     `--time does not work with -w ${format}; -w jsonl has the time of each event`,

@@ -1,7 +1,11 @@
 // Converts the end of a fast-path call to the gRPC status that the full CLI's transport would
 // report. It is loaded lazily, because a call that succeeds in the usual way does not need it.
 
-import { errorOfReset, errorOfTrailers, foreignAnswer } from '../../protocol/grpc/client/answer.js'
+import {
+  errorFromReset,
+  errorFromTrailers,
+  nonGrpcResponseError,
+} from '../../protocol/grpc/client/response-status.js'
 import { errorCode } from '../../protocol/grpc/h2/frames.js'
 import { HpackDecoder } from '../../protocol/grpc/h2/hpack-decoder.js'
 import { Status } from '../../protocol/grpc/status.js'
@@ -44,7 +48,7 @@ export function callError(end: CompletedStream | CallFailure): CallStatus | unde
     case 'reset':
       // The server enforces the deadline too, and may cancel the stream before our timer fires.
       if (end.code === errorCode.cancel && end.isDeadlineNear) return deadlineExceeded
-      return errorOfReset(end.code, { isSilent: false })
+      return errorFromReset(end.code, { hasNoResponse: false })
     case 'lost':
       return { code: Status.unavailable, details: `connection to ${end.peer} lost: ${end.reason}` }
   }
@@ -52,9 +56,9 @@ export function callError(end: CompletedStream | CallFailure): CallStatus | unde
 
 function decodeStatus(headerBlocks: readonly Buffer[]): CallStatus | undefined {
   try {
-    const decoder = new HpackDecoder({ listBytesMax })
+    const decoder = new HpackDecoder({ maxHeaderListBytes: listBytesMax })
     const sections = headerBlocks.map((block) => decoder.decode(block, 0, block.length).headers)
-    return foreignAnswer(sections[0] ?? {}) ?? errorOfTrailers(sections.at(-1) ?? {})
+    return nonGrpcResponseError(sections[0] ?? {}) ?? errorFromTrailers(sections.at(-1) ?? {})
   } catch {
     return malformedResponse
   }

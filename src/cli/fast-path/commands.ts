@@ -7,10 +7,10 @@
 //
 // Each also takes --endpoints, --cacert, --cert, --key and --command-timeout. A request must be the
 // one that the full CLI would send, byte for byte; a property test compares them.
-import { bytesField, numberField } from '../../protocol/etcd/fields.js'
+import { encodeBytesField, encodeNumberField } from '../../protocol/etcd/field-writer.js'
 import { readVarint, writeVarint64 } from '../../protocol/etcd/varint.js'
-import { type FieldSpan, fieldAt } from '../../protocol/etcd/wire.js'
-import { smallRange } from '../output/raw-range.js'
+import { type FieldSpan, locateField } from '../../protocol/etcd/wire.js'
+import { formatSmallRange } from '../output/raw-range.js'
 import { type FlagName, type SimpleArguments, splitArguments } from './arguments.js'
 import type { SingleRequest } from './single-call.js'
 import { type FastPathEnvironment, findTarget } from './target.js'
@@ -79,22 +79,23 @@ const tag = {
 } as const
 
 function get(key: string, flags: SimpleArguments['flags']): Operation | undefined {
-  const fields = [bytesField(1, Buffer.from(key))]
+  const fields = [encodeBytesField(1, Buffer.from(key))]
   const revision = flags.get('rev')
   if (revision !== undefined) {
     if (!/^[1-9][0-9]{0,14}$/.test(revision)) return undefined
-    fields.push(numberField(tag.rangeRevision, Number(revision)))
+    fields.push(encodeNumberField(tag.rangeRevision, Number(revision)))
   }
   const consistency = flags.get('consistency') ?? 'l'
   if (consistency !== 'l' && consistency !== 's') return undefined
-  if (consistency === 's') fields.push(numberField(tag.rangeSerializable, 1))
-  if (flags.has('keys-only')) fields.push(numberField(tag.rangeKeysOnly, 1))
+  if (consistency === 's') fields.push(encodeNumberField(tag.rangeSerializable, 1))
+  if (flags.has('keys-only')) fields.push(encodeNumberField(tag.rangeKeysOnly, 1))
   return {
     flags: ['rev', 'consistency', 'keys-only', 'print-value-only'],
     path: '/etcdserverpb.KV/Range',
     message: Buffer.concat(fields),
     isRead: true,
-    format: async (response) => smallRange(response, { valuesOnly: flags.has('print-value-only') }),
+    format: async (response) =>
+      formatSmallRange(response, { valuesOnly: flags.has('print-value-only') }),
   }
 }
 
@@ -102,7 +103,7 @@ function put(
   { key, value }: { key: string; value: string },
   flags: SimpleArguments['flags'],
 ): Operation | undefined {
-  const fields = [bytesField(1, Buffer.from(key)), bytesField(2, Buffer.from(value))]
+  const fields = [encodeBytesField(1, Buffer.from(key)), encodeBytesField(2, Buffer.from(value))]
   const lease = flags.get('lease')
   if (lease !== undefined) {
     // The pattern matches a positive 64-bit integer in hexadecimal.
@@ -123,7 +124,7 @@ function del(key: string): Operation {
   return {
     flags: [],
     path: '/etcdserverpb.KV/DeleteRange',
-    message: bytesField(1, Buffer.from(key)),
+    message: encodeBytesField(1, Buffer.from(key)),
     isRead: false,
     format: async (response) => Buffer.from(`${deletedCount(response)}\n`),
   }
@@ -133,7 +134,7 @@ function deletedCount(response: Buffer): number {
   const field: FieldSpan = { tag: 0, from: 0, to: 0 }
   let count = 0
   for (let offset = 0; offset < response.length; offset = field.to) {
-    fieldAt(response, offset, response.length, field)
+    locateField(response, offset, response.length, field)
     if (field.tag === tag.deleteRangeDeleted) count = readVarint(response, field.from, field.to)
   }
   return count
@@ -143,7 +144,7 @@ function memberList(): Operation {
   return {
     flags: [],
     path: '/etcdserverpb.Cluster/MemberList',
-    message: numberField(tag.memberListLinearizable, 1),
+    message: encodeNumberField(tag.memberListLinearizable, 1),
     isRead: true,
     format: async (response) => (await import('./member-list.js')).formatMemberList(response),
   }

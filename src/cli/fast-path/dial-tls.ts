@@ -3,7 +3,7 @@
 import type { Clock } from '../../platform/clock.js'
 import type { Address } from '../../protocol/grpc/address.js'
 import { SecureDialer, type SecureSocket } from '../../protocol/grpc/tls/secure-dial.js'
-import { pemFile } from './pem-file.js'
+import { readPemFile } from './pem-file.js'
 import type { TlsFiles } from './target.js'
 
 /** Throws if a file cannot be read or is obviously not a PEM file. */
@@ -13,11 +13,11 @@ export function dialTls(
   clock: Clock,
 ): SecureSocket {
   const dialer = new SecureDialer({
-    ca: pemFile(cacert),
+    ca: readPemFile(cacert),
     // If `cacert` holds an intermediate authority, the handshake fails and the full CLI takes over.
     trustsOnlyRoots: true,
-    ...(cert !== undefined && { cert: pemFile(cert) }),
-    ...(key !== undefined && { key: pemFile(key) }),
+    ...(cert !== undefined && { cert: readPemFile(cert) }),
+    ...(key !== undefined && { key: readPemFile(key) }),
   })
   return dialer.connect(address, clock.wall())
 }

@@ -2,8 +2,8 @@
 // because loading the generated message codecs takes longer than the whole call.
 import type { Member } from '../../protocol/etcd/gen/rpc.js'
 import { readVarint64 } from '../../protocol/etcd/varint.js'
-import { type FieldSpan, fieldAt } from '../../protocol/etcd/wire.js'
-import { rowLine } from '../output/column.js'
+import { type FieldSpan, locateField } from '../../protocol/etcd/wire.js'
+import { formatRowLine } from '../output/column.js'
 import { memberColumns } from '../output/member-columns.js'
 
 const membersTag = 0x12
@@ -15,8 +15,9 @@ export function formatMemberList(message: Buffer): Buffer {
   const field: FieldSpan = { tag: 0, from: 0, to: 0 }
   let lines = ''
   for (let offset = 0; offset < message.length; offset = field.to) {
-    fieldAt(message, offset, message.length, field)
-    if (field.tag === membersTag) lines += rowLine(memberColumns, decodeMember(message, field))
+    locateField(message, offset, message.length, field)
+    if (field.tag === membersTag)
+      lines += formatRowLine(memberColumns, decodeMember(message, field))
   }
   return Buffer.from(lines)
 }
@@ -25,7 +26,7 @@ function decodeMember(message: Buffer, { from, to }: FieldSpan): Member {
   const member: Member = { ID: '0', name: '', peerURLs: [], clientURLs: [], isLearner: false }
   const field: FieldSpan = { tag: 0, from: 0, to: 0 }
   for (let offset = from; offset < to; offset = field.to) {
-    fieldAt(message, offset, to, field)
+    locateField(message, offset, to, field)
     const text = (): string => message.toString('utf8', field.from, field.to)
     const number = (): bigint => BigInt.asUintN(64, readVarint64(message, field.from, field.to))
     if (field.tag === tag.id) member.ID = String(number())

@@ -3,10 +3,10 @@
 
 declare const Bun: { file(name: string): { readonly size: number } }
 
-export function pemFile(name: string): Buffer {
-  const found = Bun.file(name)
-  if (found.size === Number.POSITIVE_INFINITY) throw new Error(`${name} is not a file`)
-  const content: unknown = found
+export function readPemFile(name: string): Buffer {
+  const file = Bun.file(name)
+  if (file.size === Number.POSITIVE_INFINITY) throw new Error(`${name} is not a file`)
+  const content: unknown = file
   // It goes to BunSocket alone, which takes either.
   return content as Buffer
 }

@@ -3,7 +3,7 @@
 import { readFileSync, statSync } from 'node:fs'
 
 /** Throws for what can be read only once, such as a pipe: whoever comes next needs it, too. */
-export function pemFile(name: string): Buffer {
+export function readPemFile(name: string): Buffer {
   if (!statSync(name).isFile()) throw new Error(`${name} is not a file`)
   return readFileSync(name)
 }

@@ -6,13 +6,13 @@
 
 import type { Clock, Timer } from '../../platform/clock.js'
 import { apiVersion } from '../../protocol/etcd/version.js'
-import { addressText } from '../../protocol/grpc/address.js'
+import { formatAddress } from '../../protocol/grpc/address.js'
 import { type ClientSocket, dial } from '../../protocol/grpc/client/dial.js'
 import {
-  type FrameHead,
+  connectionPreface,
+  type FrameHeader,
   FrameSplitter,
-  preface,
-  uint32At,
+  readUint32,
 } from '../../protocol/grpc/h2/frame-splitter.js'
 import { FrameWriter } from '../../protocol/grpc/h2/frame-writer.js'
 import {
@@ -22,12 +22,12 @@ import {
   frameType,
   withoutPadding,
 } from '../../protocol/grpc/h2/frames.js'
-import { defaultTableBytes, firstHead } from '../../protocol/grpc/h2/literals.js'
+import { defaultTableBytes, encodeFirstHeaders } from '../../protocol/grpc/h2/literals.js'
 import {
   callFields,
   connectionFields,
+  defaultUserAgent,
   encodeTimeout,
-  userAgentDefault,
 } from '../../protocol/grpc/header-fields.js'
 import type { SecureSocket } from '../../protocol/grpc/tls/secure-dial.js'
 import type { FastPathResult } from '../framework/fast-path-result.js'
@@ -114,7 +114,7 @@ class SingleCall {
     this.#request = request
     this.#deps = deps
     this.#splitter = new FrameSplitter({
-      isGreeted: false,
+      expectsPreface: false,
       onFrame: (head, bytes, from, end) => {
         this.#onFrame(head, bytes.subarray(from, end))
         return this.#state !== 'ended'
@@ -126,7 +126,7 @@ class SingleCall {
     this.#socket = socket
     socket.setNoDelay(true)
     socket.once(secure === undefined ? 'connect' : 'secureConnect', () => {
-      if (secure?.refusal(clock.wall()) === undefined) this.#onConnect()
+      if (secure?.verifyServer(clock.wall()) === undefined) this.#onConnect()
       else this.#end({ kind: 'abandoned' })
     })
     socket.on('data', (chunk) => this.#onData(chunk))
@@ -139,8 +139,8 @@ class SingleCall {
     if (this.#state !== 'connecting') return
     this.#state = 'connected'
     const frames = new FrameWriter()
-    frames.put(preface)
-    frames.head(frameType.settings, noFlags, 0, 0)
+    frames.writeBytes(connectionPreface)
+    frames.writeHeader(frameType.settings, noFlags, 0, 0)
     if (this.#request.isRead) this.#sendRequest(frames)
     else this.#write(frames)
     for (const chunk of this.#unverifiedChunks) this.#onData(chunk)
@@ -150,14 +150,19 @@ class SingleCall {
     const { address, tls, path, message, isRead, timeoutMs } = this.#request
     // With `hasleader`, a member that has no leader rejects a write before it proposes it.
     const metadata = { 'client-api-version': apiVersion, ...(!isRead && { hasleader: 'true' }) }
-    const headers = firstHead([
+    const headers = encodeFirstHeaders([
       ...connectionFields(address, tls ? 'https' : 'http'),
-      ...callFields({ path, timeout: encodeTimeout(timeoutMs), metadata }, userAgentDefault),
+      ...callFields({ path, timeout: encodeTimeout(timeoutMs), metadata }, defaultUserAgent),
     ])
-    frames.frame(frameType.headers, flag.endHeaders, streamId, headers)
-    frames.head(frameType.data, flag.endStream, streamId, messagePrefixBytes + message.length)
-    frames.messageHead(message.length)
-    frames.put(message)
+    frames.writeFrame(frameType.headers, flag.endHeaders, streamId, headers)
+    frames.writeHeader(
+      frameType.data,
+      flag.endStream,
+      streamId,
+      messagePrefixBytes + message.length,
+    )
+    frames.writeMessagePrefix(message.length)
+    frames.writeBytes(message)
     this.#state = 'sent'
     this.#sentAtMs = this.#deps.clock.now()
     if (!isRead) {
@@ -180,10 +185,10 @@ class SingleCall {
     }
   }
 
-  #onFrame({ type, flags, stream }: FrameHead, payload: Buffer): void {
+  #onFrame({ type, flags, streamId: stream }: FrameHeader, payload: Buffer): void {
     if (this.#state === 'connected') this.#onFirstFrame(type, payload)
-    else if (stream === streamId) this.#onStreamFrame({ type, flags, stream }, payload)
-    else if (type === frameType.goaway && (uint32At(payload, 0) & 0x7fff_ffff) < streamId) {
+    else if (stream === streamId) this.#onStreamFrame({ type, flags, streamId: stream }, payload)
+    else if (type === frameType.goaway && (readUint32(payload, 0) & 0x7fff_ffff) < streamId) {
       // The server guarantees that it has not processed our stream (RFC 9113, section 6.8).
       this.#end({ kind: 'abandoned' })
     }
@@ -195,13 +200,13 @@ class SingleCall {
       return
     }
     const frames = new FrameWriter()
-    frames.head(frameType.settings, flag.ack, 0, 0)
+    frames.writeHeader(frameType.settings, flag.ack, 0, 0)
     this.#sendRequest(frames)
   }
 
-  #onStreamFrame({ type, flags }: FrameHead, payload: Buffer): void {
+  #onStreamFrame({ type, flags }: FrameHeader, payload: Buffer): void {
     if (type === frameType.reset) {
-      const code = uint32At(payload, 0)
+      const code = readUint32(payload, 0)
       const isUnprocessed = code === errorCode.refusedStream && this.#headerBlocks.length === 0
       if (isUnprocessed) this.#end({ kind: 'abandoned' })
       else this.#fail({ kind: 'reset', code, isDeadlineNear: this.#isDeadlineNear() })
@@ -235,7 +240,7 @@ class SingleCall {
   }
 
   #onLost(reason: string): void {
-    this.#fail({ kind: 'lost', peer: addressText(this.#request.address), reason })
+    this.#fail({ kind: 'lost', peer: formatAddress(this.#request.address), reason })
   }
 
   /** Reports `failure` if a write may have been processed, and abandons the call otherwise. */
@@ -258,8 +263,8 @@ const settingId = { headerTableSize: 1, maxConcurrentStreams: 3, initialWindowSi
 /** Returns false if the server's SETTINGS restrict a default that the request relies on. */
 function allowsRequest(settings: Buffer): boolean {
   for (let offset = 0; offset < settings.length; offset += 6) {
-    const id = uint32At(settings, offset) >>> 16
-    const value = uint32At(settings, offset + 2)
+    const id = readUint32(settings, offset) >>> 16
+    const value = readUint32(settings, offset + 2)
     if (id === settingId.headerTableSize && value !== defaultTableBytes) return false
     if (id === settingId.maxConcurrentStreams && value === 0) return false
     if (id === settingId.initialWindowSize && value < defaultWindowBytes) return false
@@ -281,6 +286,6 @@ function hasOkTrailers(headerBlocks: readonly Buffer[]): boolean {
 
 /** Returns the message in `body` if the body consists of exactly one uncompressed message. */
 function singleMessage(body: Buffer): Buffer | undefined {
-  const isWhole = body[0] === 0 && uint32At(body, 1) === body.length - messagePrefixBytes
+  const isWhole = body[0] === 0 && readUint32(body, 1) === body.length - messagePrefixBytes
   return isWhole ? body.subarray(messagePrefixBytes) : undefined
 }

@@ -6,7 +6,7 @@
 
 import { systemClock } from '../../platform/clock.js'
 import { ownOutput } from '../../platform/own-output.js'
-import { hasContexts } from '../framework/contexts/location.js'
+import { hasContextsFile } from '../framework/contexts/location.js'
 import type { FastPathResult } from '../framework/fast-path-result.js'
 import { isEtcd, programName } from '../framework/program.js'
 import { parseFastCommand } from './commands.js'
@@ -19,7 +19,7 @@ export async function startFastPath(runFullCli: (result?: FastPathResult) => voi
   if (program === 'etcdutl' || isEtcd(argv0)) return runFullCli()
   const outcome = await tryFastPath(argv.slice(2), {
     env,
-    hasContexts: () => program !== 'etcdctl' && hasContexts(env),
+    hasContexts: () => program !== 'etcdctl' && hasContextsFile(env),
     clock: systemClock,
     isInteractive: () => program === 'tsctl' && process.stderr.isTTY === true,
     openStdout: ownOutput,

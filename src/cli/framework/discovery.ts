@@ -4,7 +4,7 @@
 //   _etcd-client._tcp.example.com       http://host:port, unless --insecure-discovery=false
 //
 // With --discovery-srv-name N the services are _etcd-client-ssl-N and _etcd-client-N.
-import { CommandError } from './context.js'
+import { CommandError } from './command.js'
 import type { GlobalOptions } from './global-flags.js'
 
 export interface SrvRecord {
@@ -14,41 +14,42 @@ export interface SrvRecord {
   readonly priority: number
 }
 
-export interface Resolving {
+export interface DiscoveryDeps {
   resolveSrv(name: string): Promise<readonly SrvRecord[]>
   warn(text: string): void
 }
 
-type Settings = Pick<
+type DiscoveryOptions = Pick<
   GlobalOptions,
   'discoverySrv' | 'discoverySrvName' | 'insecureDiscovery' | 'endpoints'
 >
 
 /** What was found, else --endpoints. Fails when neither service can be asked for. */
-export async function discoveredEndpoints(
-  settings: Settings,
-  { resolveSrv, warn }: Resolving,
+export async function discoverEndpoints(
+  options: DiscoveryOptions,
+  { resolveSrv, warn }: DiscoveryDeps,
 ): Promise<readonly string[]> {
-  const suffix = settings.discoverySrvName === '' ? '' : `-${settings.discoverySrvName}`
+  const suffix = options.discoverySrvName === '' ? '' : `-${options.discoverySrvName}`
   const lookUp = async (service: string, scheme: string): Promise<string[]> => {
-    const records = await resolveSrv(`_${service}${suffix}._tcp.${settings.discoverySrv}`)
-    const inOrder = [...records].sort((a, b) => a.priority - b.priority)
-    return inOrder.map(({ name, port }) => `${scheme}://${name}:${port}`)
+    const records = await resolveSrv(`_${service}${suffix}._tcp.${options.discoverySrv}`)
+    const sortedRecords = [...records].sort((a, b) => a.priority - b.priority)
+    return sortedRecords.map(({ name, port }) => `${scheme}://${name}:${port}`)
   }
-  const [secure, plain] = await Promise.allSettled([
+  const [secure, insecure] = await Promise.allSettled([
     lookUp('etcd-client-ssl', 'https'),
     lookUp('etcd-client', 'http'),
   ])
-  if (secure.status === 'rejected' && plain.status === 'rejected') {
-    const problem = `dns lookup errors: ${message(secure.reason)} and ${message(plain.reason)}`
-    throw new CommandError(problem, { exitCode: 1, cause: plain.reason })
+  if (secure.status === 'rejected' && insecure.status === 'rejected') {
+    const message = `dns lookup errors: ${errorMessage(secure.reason)} and ${errorMessage(insecure.reason)}`
+    throw new CommandError(message, { exitCode: 1, cause: insecure.reason })
   }
-  const found = secure.status === 'fulfilled' ? [...secure.value] : []
-  for (const endpoint of plain.status === 'fulfilled' ? plain.value : []) {
-    if (settings.insecureDiscovery) found.push(endpoint)
+  const endpoints = secure.status === 'fulfilled' ? [...secure.value] : []
+  for (const endpoint of insecure.status === 'fulfilled' ? insecure.value : []) {
+    if (options.insecureDiscovery) endpoints.push(endpoint)
     else warn(`ignoring discovered insecure endpoint "${endpoint}"\n`)
   }
-  return found.length > 0 ? found : settings.endpoints
+  return endpoints.length > 0 ? endpoints : options.endpoints
 }
 
-const message = (error: unknown): string => (error instanceof Error ? error.message : String(error))
+const errorMessage = (error: unknown): string =>
+  error instanceof Error ? error.message : String(error)

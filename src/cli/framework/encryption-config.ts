@@ -2,15 +2,15 @@
 // file of its API server. Apart from decoding.ts, which a plain `get` loads, too.
 
 import type { Files } from '../../platform/files.js'
-import { type EncryptionKeys, encryptionKeys } from '../output/manifest.js'
-import { UsageError } from './context.js'
-import { fileText } from './file-text.js'
+import { type EncryptionKeys, parseEncryptionKeys } from '../output/manifest.js'
+import { UsageError } from './command.js'
+import { decodeTextFile } from './file-text.js'
 
 /** @throws UsageError */
-export async function encryptionKeysIn(files: Files, file: string): Promise<EncryptionKeys> {
+export async function readEncryptionKeys(files: Files, file: string): Promise<EncryptionKeys> {
   const { parse } = await import('yaml')
   try {
-    return encryptionKeys(parse(fileText(await files.readFile(file), file)))
+    return parseEncryptionKeys(parse(decodeTextFile(await files.readFile(file), file)))
   } catch (error) {
     if (!(error instanceof RangeError) && (error as Error).name !== 'YAMLParseError') throw error
     throw new UsageError(`${file}: ${(error as Error).message.split('\n')[0]}`, 1)

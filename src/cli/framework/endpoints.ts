@@ -2,19 +2,19 @@
 
 import type { Connection, ConnectOptions } from '../../connection/connect.js'
 import {
-  doorsAt,
+  detectMixedClusters,
   type MemberView,
-  memberViews,
-  mixOf,
+  queryEndpoints,
+  queryMembers,
 } from '../../connection/diagnosis/cluster-view.js'
-import { diagnosis } from '../../connection/diagnosis/diagnosis.js'
+import { diagnose } from '../../connection/diagnosis/diagnosis.js'
 import { ConnectionError } from '../../connection/errors.js'
 import type { Member } from '../../protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
-import { type CommandContext, CommandError } from './context.js'
+import { type CommandContext, CommandError } from './command.js'
 
 /** Those of --endpoints or, with --cluster, every client URL of every member. */
-export async function endpointList(
+export async function listEndpoints(
   ctx: CommandContext,
   { cluster }: { cluster: boolean },
 ): Promise<readonly string[]> {
@@ -29,8 +29,8 @@ export async function endpointList(
     const { members } = await connection.cluster.memberList(request, ctx.commandBudget()())
     return members.flatMap(({ clientURLs }) => clientURLs)
   } catch (error) {
-    const problem = `failed to fetch endpoints from etcd cluster member list: ${messageOf(error)}`
-    throw new CommandError(problem, { exitCode: 1, cause: error })
+    const message = `failed to fetch endpoints from etcd cluster member list: ${errorMessage(error)}`
+    throw new CommandError(message, { exitCode: 1, cause: error })
   }
 }
 
@@ -38,12 +38,12 @@ export async function endpointList(
 export async function withEndpoint<T>(
   ctx: CommandContext,
   endpoint: string,
-  work: (connection: Connection) => Promise<T>,
-  changes: Partial<ConnectOptions> = {},
+  action: (connection: Connection) => Promise<T>,
+  overrides: Partial<ConnectOptions> = {},
 ): Promise<T> {
-  const connection = await ctx.connect({ ...changes, endpoints: [endpoint] })
+  const connection = await ctx.connect({ ...overrides, endpoints: [endpoint] })
   try {
-    return await work(connection)
+    return await action(connection)
   } finally {
     await connection.close()
   }
@@ -52,7 +52,7 @@ export async function withEndpoint<T>(
 /** A connection that cannot even be made (bad TLS files, a wrong password) fails for all. */
 export const isFatal = (error: unknown): boolean => error instanceof Error && 'exitCode' in error
 
-export const messageOf = (error: unknown): string =>
+export const errorMessage = (error: unknown): string =>
   error instanceof Error ? error.message : String(error)
 
 /** Since `startMs` of the clock, in nanoseconds. */
@@ -60,49 +60,51 @@ export const elapsedNs = (ctx: CommandContext, startMs: number): bigint =>
   BigInt(Math.round((ctx.clock.now() - startMs) * 1e6))
 
 interface SurveyOptions {
-  limitMs: number
+  timeoutMs: number
   /** Whom to ask when the cluster does not tell who its members are. */
-  known?: readonly Member[] | undefined
+  fallbackMembers?: readonly Member[] | undefined
 }
 
 /**
  * How every member is, in the order in which the cluster lists them.
  * @throws CommandError where the endpoints are of several clusters, which says where each belongs
  */
-export async function surveyed(
+export async function surveyMembers(
   ctx: CommandContext,
   options: SurveyOptions,
 ): Promise<readonly MemberView[]> {
-  const looker = { open: ctx.connect, clock: ctx.clock, limitMs: options.limitMs }
-  const doors = doorsAt(await ctx.endpoints(), looker)
-  const views = await memberViews(await memberList(ctx, options), doors, looker)
-  const mix = mixOf(await Promise.all(doors.values()))
-  if (mix !== undefined) throw new CommandError(diagnosis(mix).cause, { exitCode: 1 })
+  const probeDeps = { open: ctx.connect, clock: ctx.clock, timeoutMs: options.timeoutMs }
+  const endpointProbes = queryEndpoints(await ctx.endpoints(), probeDeps)
+  const views = await queryMembers(await listMembers(ctx, options), endpointProbes, probeDeps)
+  const clusterMismatch = detectMixedClusters(await Promise.all(endpointProbes.values()))
+  if (clusterMismatch !== undefined)
+    throw new CommandError(diagnose(clusterMismatch).cause, { exitCode: 1 })
   return views
 }
 
 /** Any member tells, with or without a leader. */
-async function memberList(
+async function listMembers(
   ctx: CommandContext,
-  { limitMs, known }: SurveyOptions,
+  { timeoutMs, fallbackMembers }: SurveyOptions,
 ): Promise<readonly Member[]> {
-  const budget = known === undefined ? ctx.commandBudget()() : { deadlineMs: limitMs }
-  const listFor = async (who: Partial<ConnectOptions>): Promise<readonly Member[]> => {
-    const connection = await ctx.connect(who)
+  const callOptions =
+    fallbackMembers === undefined ? ctx.commandBudget()() : { deadlineMs: timeoutMs }
+  const listAs = async (credentials: Partial<ConnectOptions>): Promise<readonly Member[]> => {
+    const connection = await ctx.connect(credentials)
     try {
-      return (await connection.cluster.memberList({ linearizable: false }, budget)).members
+      return (await connection.cluster.memberList({ linearizable: false }, callOptions)).members
     } finally {
       await connection.close()
     }
   }
   try {
     // Without a leader nobody can log in, so that is done only where the list is refused.
-    return await listFor({ user: undefined, token: undefined }).catch((error) => {
-      if (error instanceof EtcdError && error.code === 'userEmpty') return listFor({})
+    return await listAs({ user: undefined, token: undefined }).catch((error) => {
+      if (error instanceof EtcdError && error.code === 'userEmpty') return listAs({})
       throw error
     })
   } catch (error) {
-    if (known === undefined) throw error
-    return known
+    if (fallbackMembers === undefined) throw error
+    return fallbackMembers
   }
 }

@@ -4,8 +4,14 @@
 // Each has a variable: ETCDCTL_ and its name in capitals, `_` for `-`. Those of the last group are
 // ours; etcdctl does not know them. --context has one of a name of its own, TSCTL_CONTEXT.
 import type { GuardRules } from '../../connection/guard.js'
+import {
+  parseBool,
+  parseCsvList,
+  parseGoDurationMs,
+  parseSafeInt,
+  ValueError,
+} from './flag-values.js'
 import type { Flag } from './parse.js'
-import { boolean, count, durationMs, list, ValueError } from './values.js'
 
 /** The flags with their values, after command line, environment and defaults. */
 export interface GlobalOptions {
@@ -20,7 +26,7 @@ export interface GlobalOptions {
   readonly dialTimeoutMs: number
   readonly commandTimeoutMs: number
   /** snapshot save has a deadline only when --command-timeout or its variable was given. */
-  readonly commandTimeoutGiven: boolean
+  readonly isCommandTimeoutSet: boolean
   readonly keepaliveTimeMs: number
   readonly keepaliveTimeoutMs: number
   readonly maxRequestBytes: number
@@ -43,70 +49,75 @@ export interface GlobalOptions {
   readonly context: string
 }
 
-export type Key = Exclude<keyof GlobalOptions, 'commandTimeoutGiven'>
+export type GlobalFlagKey = Exclude<keyof GlobalOptions, 'commandTimeoutGiven'>
 
 export interface GlobalFlag extends Flag {
-  readonly key: Key
+  readonly key: GlobalFlagKey
   /** As help names the kind of value; undefined for a boolean. */
   readonly placeholder: string | undefined
   /** As help and --debug write it. */
   readonly defaultText: string
   readonly description: string
-  readonly default: GlobalOptions[Key]
+  readonly default: GlobalOptions[GlobalFlagKey]
   /** Its value is nobody's business: --debug does not show it. */
   readonly isSecret: boolean
 }
 
-function bool(name: string, key: Key, initial: boolean, description: string): GlobalFlag {
-  const kind = { isBoolean: true, read: boolean, placeholder: undefined }
-  const texts = { defaultText: String(initial), description }
-  return { name, key, short: undefined, ...kind, ...texts, default: initial, isSecret: false }
+function booleanFlag(
+  name: string,
+  key: GlobalFlagKey,
+  defaultValue: boolean,
+  description: string,
+): GlobalFlag {
+  const kind = { isBoolean: true, parse: parseBool, placeholder: undefined }
+  const texts = { defaultText: String(defaultValue), description }
+  return { name, key, short: undefined, ...kind, ...texts, default: defaultValue, isSecret: false }
 }
 
-function flag(
+function valueFlag(
   name: string,
-  key: Key,
-  kind: { placeholder: string; read: Flag['read']; defaultText: string; default: unknown },
+  key: GlobalFlagKey,
+  kind: { placeholder: string; parse: Flag['parse']; defaultText: string; default: unknown },
   description: string,
   { short, isSecret = false }: { short?: string; isSecret?: boolean } = {},
 ): GlobalFlag {
   // The reader of a flag gives the type of its key, and its default is what it would read:
   // test/commands/global-flags.test.ts goes through all of them.
-  const value = kind.default as GlobalOptions[Key]
+  const value = kind.default as GlobalOptions[GlobalFlagKey]
   return { name, key, short, isBoolean: false, ...kind, description, default: value, isSecret }
 }
 
-const text = (defaultText = '') => ({
+const stringKind = (defaultText = '') => ({
   placeholder: 'string',
-  read: (word: string): string => word,
+  parse: (arg: string): string => arg,
   defaultText,
   default: defaultText,
 })
 
-const file = { ...text(), default: undefined }
+const fileKind = { ...stringKind(), default: undefined }
 
-const seconds = (initial: number) => ({
+const durationKind = (defaultSeconds: number) => ({
   placeholder: 'duration',
-  read: durationMs,
-  defaultText: `${initial}s`,
-  default: initial * 1000,
+  parse: parseGoDurationMs,
+  defaultText: `${defaultSeconds}s`,
+  default: defaultSeconds * 1000,
 })
 
-const size = { placeholder: 'int', read: count, defaultText: '0', default: 0 }
+const sizeKind = { placeholder: 'int', parse: parseSafeInt, defaultText: '0', default: 0 }
 
 /** Repeating the flag adds to the list; its first word replaces the default. */
-const strings = (defaultText = '') => ({
+const listKind = (defaultText = '') => ({
   placeholder: 'strings',
-  read: (word: string, before: unknown): readonly string[] =>
-    Array.isArray(before) ? [...before, ...list(word)] : list(word),
+  parse: (arg: string, previous: unknown): readonly string[] =>
+    Array.isArray(previous) ? [...previous, ...parseCsvList(arg)] : parseCsvList(arg),
   defaultText,
   default: defaultText === '' ? [] : [defaultText],
 })
 
-const oneOf = (choices: readonly string[]) => ({
+const enumKind = (choices: readonly string[]) => ({
   placeholder: 'string',
-  read: (word: string): string => {
-    if (choices.includes(word)) return word
+  parse: (arg: string): string => {
+    if (choices.includes(arg)) return arg
     throw new ValueError(`must be one of ${choices.join(', ')}`)
   },
   defaultText: choices[0] ?? '',
@@ -114,68 +125,120 @@ const oneOf = (choices: readonly string[]) => ({
 })
 
 export const globalFlags: readonly GlobalFlag[] = [
-  flag(
+  valueFlag(
     'endpoints',
     'endpoints',
-    strings('127.0.0.1:2379'),
+    listKind('127.0.0.1:2379'),
     'addresses of the cluster, separated by commas',
   ),
-  flag(
+  valueFlag(
     'write-out',
     'writeOut',
-    text('simple'),
+    stringKind('simple'),
     'output format (csv, fields, json, jsonl, markdown, protobuf, simple, table, yaml)',
     { short: 'w' },
   ),
-  bool('hex', 'hex', false, 'print keys and values as hexadecimal bytes'),
-  bool('debug', 'debug', false, 'print settings and connection details to standard error'),
-  flag('dial-timeout', 'dialTimeoutMs', seconds(2), 'time limit of authentication'),
-  flag('command-timeout', 'commandTimeoutMs', seconds(5), 'time limit of a short command'),
-  flag(
+  booleanFlag('hex', 'hex', false, 'print keys and values as hexadecimal bytes'),
+  booleanFlag('debug', 'debug', false, 'print settings and connection details to standard error'),
+  valueFlag('dial-timeout', 'dialTimeoutMs', durationKind(2), 'time limit of authentication'),
+  valueFlag(
+    'command-timeout',
+    'commandTimeoutMs',
+    durationKind(5),
+    'time limit of a short command',
+  ),
+  valueFlag(
     'keepalive-time',
     'keepaliveTimeMs',
-    seconds(2),
+    durationKind(2),
     'time between pings of the server during a call; at least 10s',
   ),
-  flag('keepalive-timeout', 'keepaliveTimeoutMs', seconds(6), 'time limit of the answer to a ping'),
-  flag('max-request-bytes', 'maxRequestBytes', size, 'largest request to send; 0: 2 MiB'),
-  flag('max-recv-bytes', 'maxRecvBytes', size, 'largest answer to accept; 0: 2 GiB'),
-  bool('insecure-transport', 'insecureTransport', true, 'no TLS to endpoints without a scheme'),
-  bool(
+  valueFlag(
+    'keepalive-timeout',
+    'keepaliveTimeoutMs',
+    durationKind(6),
+    'time limit of the answer to a ping',
+  ),
+  valueFlag('max-request-bytes', 'maxRequestBytes', sizeKind, 'largest request to send; 0: 2 MiB'),
+  valueFlag('max-recv-bytes', 'maxRecvBytes', sizeKind, 'largest answer to accept; 0: 2 GiB'),
+  booleanFlag(
+    'insecure-transport',
+    'insecureTransport',
+    true,
+    'no TLS to endpoints without a scheme',
+  ),
+  booleanFlag(
     'insecure-discovery',
     'insecureDiscovery',
     true,
     'accept discovered endpoints that do not use TLS',
   ),
-  bool(
+  booleanFlag(
     'insecure-skip-tls-verify',
     'insecureSkipTlsVerify',
     false,
     "do not check the server's certificate (for tests only)",
   ),
-  flag('cert', 'cert', file, 'file with the client certificate, PEM'),
-  flag('key', 'key', file, 'file with the key of the client certificate, PEM'),
-  flag('cacert', 'cacert', file, "file with the authorities of the server's certificate, PEM"),
-  flag('user', 'user', text(), 'name or name:password; asks for a password that is not given'),
-  flag('password', 'password', text(), 'password; --user is then only the name', {
+  valueFlag('cert', 'cert', fileKind, 'file with the client certificate, PEM'),
+  valueFlag('key', 'key', fileKind, 'file with the key of the client certificate, PEM'),
+  valueFlag(
+    'cacert',
+    'cacert',
+    fileKind,
+    "file with the authorities of the server's certificate, PEM",
+  ),
+  valueFlag(
+    'user',
+    'user',
+    stringKind(),
+    'name or name:password; asks for a password that is not given',
+  ),
+  valueFlag('password', 'password', stringKind(), 'password; --user is then only the name', {
     isSecret: true,
   }),
-  flag('auth-jwt-token', 'authJwtToken', text(), 'token to use instead of user and password', {
-    isSecret: true,
-  }),
-  flag('discovery-srv', 'discoverySrv', text(), 'domain whose SRV records name the endpoints', {
-    short: 'd',
-  }),
-  flag('discovery-srv-name', 'discoverySrvName', text(), 'suffix of the service in SRV records'),
+  valueFlag(
+    'auth-jwt-token',
+    'authJwtToken',
+    stringKind(),
+    'token to use instead of user and password',
+    {
+      isSecret: true,
+    },
+  ),
+  valueFlag(
+    'discovery-srv',
+    'discoverySrv',
+    stringKind(),
+    'domain whose SRV records name the endpoints',
+    {
+      short: 'd',
+    },
+  ),
+  valueFlag(
+    'discovery-srv-name',
+    'discoverySrvName',
+    stringKind(),
+    'suffix of the service in SRV records',
+  ),
 
-  flag('table-style', 'tableStyle', oneOf(['ascii', 'unicode']), 'lines of tables: ascii, unicode'),
-  flag('columns', 'columns', strings(), 'columns to print, in this order: key,modRevision'),
-  flag('color', 'color', oneOf(['auto', 'always', 'never']), 'colour: auto, always, never'),
-  flag('s3-endpoint', 's3Endpoint', text(), 'server of s3://BUCKET/NAME, unless it is at AWS'),
-  flag('context', 'context', text(), 'name of the cluster to use: see help context'),
+  valueFlag(
+    'table-style',
+    'tableStyle',
+    enumKind(['ascii', 'unicode']),
+    'lines of tables: ascii, unicode',
+  ),
+  valueFlag('columns', 'columns', listKind(), 'columns to print, in this order: key,modRevision'),
+  valueFlag('color', 'color', enumKind(['auto', 'always', 'never']), 'colour: auto, always, never'),
+  valueFlag(
+    's3-endpoint',
+    's3Endpoint',
+    stringKind(),
+    'server of s3://BUCKET/NAME, unless it is at AWS',
+  ),
+  valueFlag('context', 'context', stringKind(), 'name of the cluster to use: see help context'),
 ]
 
-export function variableOf(name: string): string {
+export function envVariableName(name: string): string {
   if (name === 'context') return 'TSCTL_CONTEXT'
   return `ETCDCTL_${name.toUpperCase().replaceAll('-', '_')}`
 }
@@ -184,9 +247,9 @@ export function variableOf(name: string): string {
 export interface ClusterContext {
   readonly name: string
   /** Named for this command, by --context or TSCTL_CONTEXT; else the one that `use` chose. */
-  readonly isNamed: boolean
+  readonly isExplicit: boolean
   /** As the flags would read them, by their keys. */
-  readonly values: Readonly<Partial<Record<Key, unknown>>>
+  readonly values: Readonly<Partial<Record<GlobalFlagKey, unknown>>>
   /** Prints the password of the user. */
   readonly passwordCommand: string | undefined
   /** Folder of the backup that follows the cluster. */
@@ -195,12 +258,12 @@ export interface ClusterContext {
   readonly guard: GuardRules | undefined
 }
 
-export type Origin = 'flag' | 'context' | 'variable' | 'default'
+export type SettingOrigin = 'flag' | 'context' | 'variable' | 'default'
 
 export interface Setting {
   readonly flag: GlobalFlag
   readonly value: unknown
-  readonly origin: Origin
+  readonly origin: SettingOrigin
 }
 
 /** What the flags came to. */

@@ -3,35 +3,45 @@
 // command is for, examples, notes for scripts. The last line says where the global flags are, which
 // are left out everywhere else.
 import { Command, type Option } from 'commander'
-import { defineCommand, goQuote } from './context.js'
-import { type Entry, type Found, find, groups, UnknownCommandError } from './find.js'
+import { defineCommand, goQuote } from './command.js'
 import { globalFlags } from './global-flags.js'
 import type { Example } from './manual/page.js'
-import { type ProgramName, toolWords } from './program.js'
+import { declareProgramFlags, type ProgramName } from './program.js'
+import {
+  type CommandEntry,
+  helpSections,
+  type ResolvedCommand,
+  resolveCommand,
+  UnknownCommandError,
+} from './resolve-command.js'
 
-const about = (tool: ProgramName): string =>
-  tool === 'etcdutl'
+const programDescription = (program: ProgramName): string =>
+  program === 'etcdutl'
     ? 'etcdutl works on the files of etcd, without a server.'
-    : `${tool} talks to etcd, and brings a server of its own.`
+    : `${program} talks to etcd, and brings a server of its own.`
 
-export async function helpText(found: Found, table: readonly Entry[]): Promise<string> {
+export async function helpText(
+  resolved: ResolvedCommand,
+  table: readonly CommandEntry[],
+): Promise<string> {
   // Late, because an error prints usage without it.
   const { pages } = await import('./manual/pages.js')
-  const page = pages[found.path.join(' ')]
-  const description = page?.about ?? (found.summary || about(found.tool))
-  const notes = (page?.scripts ?? []).map((note) => `  ${wrapped(note, '  ')}\n`).join('')
-  const options = table.some(({ name }) => name === 'options')
-  const { tool } = found
+  const page = pages[resolved.path.join(' ')]
+  const description =
+    page?.description ?? (resolved.summary || programDescription(resolved.program))
+  const notes = (page?.scriptNotes ?? []).map((note) => `  ${wrapText(note, '  ')}\n`).join('')
+  const hasOptionsCommand = table.some(({ name }) => name === 'options')
+  const { program } = resolved
   const list = `a list of global command-line options (applies to all commands)`
-  const hint = `Use "${tool} options" for ${list}.`
+  const hint = `Use "${program} options" for ${list}.`
   return [
     `${description
       .split('\n')
-      .map((line) => wrapped(line))
+      .map((line) => wrapText(line))
       .join('\n')}\n\n`,
-    usageText(found, table, page?.examples),
+    usageText(resolved, table, page?.examples),
     notes === '' ? '' : `\nFor scripts:\n${notes}\n`,
-    options ? `${hint}\n` : '',
+    hasOptionsCommand ? `${hint}\n` : '',
   ].join('')
 }
 
@@ -39,50 +49,54 @@ export async function helpText(found: Found, table: readonly Entry[]): Promise<s
 const lineColumnsMax = 80
 
 /** Lines that are too long are broken at blanks; `indent` stands before those that follow. */
-function wrapped(text: string, indent = ''): string {
+function wrapText(text: string, indent = ''): string {
   let column = indent.length
   return text
     .split(' ')
-    .map((word, at) => {
-      const isNew = at > 0 && column + 1 + word.length > lineColumnsMax
-      column = isNew ? indent.length + word.length : column + word.length + (at > 0 ? 1 : 0)
-      return `${at === 0 ? '' : isNew ? `\n${indent}` : ' '}${word}`
+    .map((word, index) => {
+      const startsLine = index > 0 && column + 1 + word.length > lineColumnsMax
+      column = startsLine ? indent.length + word.length : column + word.length + (index > 0 ? 1 : 0)
+      return `${index === 0 ? '' : startsLine ? `\n${indent}` : ' '}${word}`
     })
     .join('')
 }
 
-const exampleText = ({ what, run }: Example): string =>
-  `  # ${what}\n${run.map((line) => `  ${line}\n`).join('')}`
+const formatExample = ({ title, commands }: Example): string =>
+  `  # ${title}\n${commands.map((line) => `  ${line}\n`).join('')}`
 
 export function usageText(
-  found: Found,
-  table: readonly Entry[],
+  resolved: ResolvedCommand,
+  table: readonly CommandEntry[],
   examples: readonly Example[] = [],
 ): string {
-  const { tool, path, defined, group } = found
-  const name = [tool, ...path].join(' ')
-  const ofTool = toolWords(tool)(new Command(tool))
-  const declared = defined?.words(new Command(path.at(-1))) ?? ofTool
-  const inherited = group?.words(new Command(path.at(-2))) ?? (defined && ofTool)
-  const isGroup = defined?.kind !== 'command'
+  const { program, path, node, group } = resolved
+  const name = [program, ...path].join(' ')
+  const rootCommand = declareProgramFlags(program)(new Command(program))
+  const declaration = node?.declareArgs(new Command(path.at(-1))) ?? rootCommand
+  const parentDeclaration = group?.declareArgs(new Command(path.at(-2))) ?? (node && rootCommand)
+  const isGroup = node?.kind !== 'command'
   const sections = [
-    `Usage:\n${isGroup ? `  ${name} [command]` : `  ${name}${operands(declared)} [flags]`}\n`,
+    `Usage:\n${isGroup ? `  ${name} [command]` : `  ${name}${formatOperands(declaration)} [flags]`}\n`,
   ]
-  if (examples.length > 0) sections.push(`Examples:\n${examples.map(exampleText).join('\n')}`)
-  if (defined === undefined) sections.push(...rootCommands(table))
-  else if (defined.kind === 'group') {
-    const rows = Object.entries(defined.commands).map(([word, { summary }]) => ({
-      name: word,
+  if (examples.length > 0) sections.push(`Examples:\n${examples.map(formatExample).join('\n')}`)
+  if (node === undefined) sections.push(...formatRootCommands(table))
+  else if (node.kind === 'group') {
+    const rows = Object.entries(node.commands).map(([subcommandName, { summary }]) => ({
+      name: subcommandName,
       summary,
     }))
-    sections.push(`Available Commands:\n${commandRows(rows)}`)
+    sections.push(`Available Commands:\n${formatCommandRows(rows)}`)
   }
-  const shown = declared.options.filter(({ hidden }) => !hidden)
-  const isPaged = defined?.kind === 'command' && defined.isPaged && tool === 'tsctl'
-  const local = [...shown.map(row), helpRow(path.at(-1) ?? tool), ...(isPaged ? [noPagerRow] : [])]
-  sections.push(`Flags:\n${flagRows(local)}`)
-  if (inherited !== undefined && inherited.options.length > 0) {
-    sections.push(`Global Flags:\n${flagRows(inherited.options.map(row))}`)
+  const visibleOptions = declaration.options.filter(({ hidden }) => !hidden)
+  const isPaged = node?.kind === 'command' && node.isPaged && program === 'tsctl'
+  const localRows = [
+    ...visibleOptions.map(toFlagRow),
+    helpRow(path.at(-1) ?? program),
+    ...(isPaged ? [noPagerRow] : []),
+  ]
+  sections.push(`Flags:\n${formatFlagRows(localRows)}`)
+  if (parentDeclaration !== undefined && parentDeclaration.options.length > 0) {
+    sections.push(`Global Flags:\n${formatFlagRows(parentDeclaration.options.map(toFlagRow))}`)
   }
   if (isGroup) {
     sections.push(`Use "${name} [command] --help" for more information about a command.\n`)
@@ -91,24 +105,24 @@ export function usageText(
 }
 
 /** ` <key> [range_end]`, or what the declaration says instead. */
-function operands(declared: Command): string {
-  const usage = declared
+function formatOperands(declaration: Command): string {
+  const usage = declaration
     .usage()
     .replace(/\[options\]/, '')
     .trim()
   return usage === '' ? '' : ` ${usage}`
 }
 
-function rootCommands(table: readonly Entry[]): string[] {
+function formatRootCommands(table: readonly CommandEntry[]): string[] {
   const sections: string[] = []
-  for (const group of groups) {
+  for (const group of helpSections) {
     const entries = table.filter((entry) => entry.group === group)
-    if (entries.length > 0) sections.push(`${group}\n${commandRows(entries)}`)
+    if (entries.length > 0) sections.push(`${group}\n${formatCommandRows(entries)}`)
   }
   return sections
 }
 
-function commandRows(entries: readonly { name: string; summary: string }[]): string {
+function formatCommandRows(entries: readonly { name: string; summary: string }[]): string {
   const width = Math.max(11, ...entries.map(({ name }) => name.length))
   return [...entries]
     .sort((a, b) => (a.name < b.name ? -1 : 1))
@@ -125,14 +139,14 @@ interface FlagRow {
   readonly defaultText: string | undefined
 }
 
-function row(option: Option): FlagRow {
+function toFlagRow(option: Option): FlagRow {
   const [, placeholder] = /[<[]([^>\]]+)[>\]]/.exec(option.flags) ?? []
   return {
     short: option.short?.replace(/^-/, ''),
     name: (option.long ?? '').replace(/^--/, ''),
     placeholder,
     description: option.description,
-    defaultText: option.defaultValueDescription ?? defaultText(option.defaultValue),
+    defaultText: option.defaultValueDescription ?? formatDefault(option.defaultValue),
   }
 }
 
@@ -152,55 +166,55 @@ const noPagerRow: FlagRow = {
 }
 
 /** A default that is no news (nothing, zero, no) is not shown. */
-function defaultText(value: unknown): string | undefined {
+function formatDefault(value: unknown): string | undefined {
   if (typeof value === 'string') return value === '' ? undefined : goQuote(value)
   if (Array.isArray(value)) return value.length === 0 ? undefined : `[${value.join(',')}]`
-  const isNothing = value === undefined || value === false || value === 0 || value === 0n
-  return isNothing ? undefined : String(value)
+  const isZeroValue = value === undefined || value === false || value === 0 || value === 0n
+  return isZeroValue ? undefined : String(value)
 }
 
 /** Flags by name, their descriptions in one column. */
-function flagRows(rows: readonly FlagRow[]): string {
+function formatFlagRows(rows: readonly FlagRow[]): string {
   const terms = rows.map(({ short, name, placeholder }) => {
-    const letters = short === undefined ? '    ' : `-${short}, `
-    return `  ${letters}--${name}${placeholder === undefined ? '' : ` ${placeholder}`}`
+    const shorthand = short === undefined ? '    ' : `-${short}, `
+    return `  ${shorthand}--${name}${placeholder === undefined ? '' : ` ${placeholder}`}`
   })
   const width = Math.max(...terms.map((term) => term.length))
   return rows
-    .map((flag, at) => ({ flag, term: terms[at] ?? '' }))
+    .map((flag, index) => ({ flag, term: terms[index] ?? '' }))
     .sort((a, b) => (a.flag.name < b.flag.name ? -1 : 1))
     .map(({ flag, term }) => {
-      const initial = flag.defaultText === undefined ? '' : ` (default ${flag.defaultText})`
-      return `${term.padEnd(width)}   ${flag.description}${initial}\n`
+      const defaultSuffix = flag.defaultText === undefined ? '' : ` (default ${flag.defaultText})`
+      return `${term.padEnd(width)}   ${flag.description}${defaultSuffix}\n`
     })
     .join('')
 }
 
 /** The flags of every command, for `options`. */
-export function globalFlagRows(): string {
-  return flagRows(
+export function formatGlobalFlags(): string {
+  return formatFlagRows(
     globalFlags.map((flag) => {
       // A duration is shown as it is written, not in the milliseconds that it is kept in.
       const isDuration = flag.placeholder === 'duration'
-      return { ...flag, defaultText: isDuration ? flag.defaultText : defaultText(flag.default) }
+      return { ...flag, defaultText: isDuration ? flag.defaultText : formatDefault(flag.default) }
     }),
   )
 }
 
-export const helpCommand = (table: readonly Entry[]) =>
+export const helpCommand = (table: readonly CommandEntry[]) =>
   defineCommand({
     isPaged: true,
-    words: (command) => command.argument('[command...]'),
+    declareArgs: (command) => command.argument('[command...]'),
     options: (_flags: unknown, args) => args,
     async run(ctx, topic) {
       const { program } = ctx
       try {
-        await ctx.write(await helpText(await find(topic, table, program), table))
+        await ctx.write(await helpText(await resolveCommand(topic, table, program), table))
       } catch (error) {
         if (!(error instanceof UnknownCommandError)) throw error
-        const words = topic.map((word) => `\`${word}\``).join(' ')
+        const quotedTopic = topic.map((word) => `\`${word}\``).join(' ')
         ctx.warn(
-          `Unknown help topic [${words}]\n${usageText(await find([], table, program), table)}`,
+          `Unknown help topic [${quotedTopic}]\n${usageText(await resolveCommand([], table, program), table)}`,
         )
       }
     },

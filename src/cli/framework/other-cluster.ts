@@ -3,91 +3,98 @@
 // connection flags of the command, and nothing of the context that counts.
 import { spawn } from 'node:child_process'
 import type { ConnectOptions } from '../../connection/connect.js'
-import type { OtherCluster } from '../../data/keyspace/source-word.js'
-import { type Asking, connectOptions } from './connecting.js'
-import { type CommandContext, CommandError, type Environment } from './context.js'
-import { contextsFile, hasContexts } from './contexts/location.js'
+import type { OtherCluster } from '../../data/keyspace/source-spec.js'
+import { type CommandContext, CommandError, type Environment } from './command.js'
+import { type ConnectOptionsDeps, resolveConnectOptions } from './connect-options.js'
+import { hasContextsFile, locateContextsFile } from './contexts/location.js'
 import type { Settings } from './global-flags.js'
-import { type Given, settingsElsewhere, settingsOf } from './settings.js'
+import { resolveOtherClusterSettings, resolveSettings, type SettingsInput } from './settings.js'
 
 /** With the password of the context, from whichever place, and what the context forbids. */
-export async function contextOptions(
+export async function contextConnectOptions(
   { options, context, passwordCommand }: Settings,
-  { env, ...asking }: Asking & { env: Environment },
+  { env, ...deps }: ConnectOptionsDeps & { env: Environment },
 ): Promise<ConnectOptions> {
   const password = async (prompt: string): Promise<string> => {
-    if (passwordCommand === undefined) return asking.password(prompt)
-    return passwordFrom(passwordCommand, { context: context?.name ?? '', env })
+    if (passwordCommand === undefined) return deps.password(prompt)
+    return runPasswordCommand(passwordCommand, { context: context?.name ?? '', env })
   }
-  const connecting = await connectOptions(options, { ...asking, password })
-  return context?.guard === undefined ? connecting : { ...connecting, guard: context.guard }
+  const baseOptions = await resolveConnectOptions(options, { ...deps, password })
+  return context?.guard === undefined ? baseOptions : { ...baseOptions, guard: context.guard }
 }
 
-export async function optionsElsewhere(
-  place: OtherCluster,
-  given: Given,
-  asking: Asking,
+export async function otherClusterConnectOptions(
+  cluster: OtherCluster,
+  input: SettingsInput,
+  deps: ConnectOptionsDeps,
 ): Promise<ConnectOptions> {
-  const { env } = given
-  if ('endpoints' in place) {
-    const options = await connectOptions(settingsOf(given).options, asking)
-    return { ...options, endpoints: place.endpoints }
+  const { env } = input
+  if ('endpoints' in cluster) {
+    const options = await resolveConnectOptions(resolveSettings(input).options, deps)
+    return { ...options, endpoints: cluster.endpoints }
   }
   const { readContexts } = await import('./contexts/file.js')
-  const context = (await readContexts(contextsFile(env))).context(place.context, true)
-  const password = (): Promise<string> => asking.password(`Password for ${context.name}: `)
-  return contextOptions(settingsElsewhere(given, context), { ...asking, password, env })
+  const context = (await readContexts(locateContextsFile(env))).context(cluster.context, true)
+  const password = (): Promise<string> => deps.password(`Password for ${context.name}: `)
+  return contextConnectOptions(resolveOtherClusterSettings(input, context), {
+    ...deps,
+    password,
+    env,
+  })
 }
 
 /** Without a place, of the cluster that the flags name. */
-export async function endpointsAt(
+export async function clusterEndpoints(
   ctx: Pick<CommandContext, 'endpoints' | 'env'>,
-  place: OtherCluster | undefined,
+  cluster: OtherCluster | undefined,
 ): Promise<readonly string[]> {
-  if (place === undefined) return ctx.endpoints()
-  if ('endpoints' in place) return place.endpoints
+  if (cluster === undefined) return ctx.endpoints()
+  if ('endpoints' in cluster) return cluster.endpoints
   const { readContexts } = await import('./contexts/file.js')
-  const { values } = (await readContexts(contextsFile(ctx.env))).context(place.context, true)
+  const { values } = (await readContexts(locateContextsFile(ctx.env))).context(
+    cluster.context,
+    true,
+  )
   const { endpoints, discoverySrv } = values
   return Array.isArray(endpoints) ? endpoints : [String(discoverySrv)]
 }
 
 /** Where there is no file of contexts, there is nothing to read. */
 export async function hasContext(name: string, env: Environment): Promise<boolean> {
-  if (/[/\\]/.test(name) || !hasContexts(env)) return false
+  if (/[/\\]/.test(name) || !hasContextsFile(env)) return false
   const { readContexts } = await import('./contexts/file.js')
-  return (await readContexts(contextsFile(env))).names.includes(name)
+  return (await readContexts(locateContextsFile(env))).names.includes(name)
 }
 
 /** Set for a password command, which may be tsctl itself and must not ask for its own password. */
-const asking = 'TSCTL_ASKS_PASSWORD'
+const passwordCommandVariable = 'TSCTL_ASKS_PASSWORD'
 
 /**
  * The first line that the command prints. The shell runs it, as people write it for a shell: `pass
  * show etcd/prod`. No error tells the command, for some are `echo secret`.
  */
-async function passwordFrom(
+async function runPasswordCommand(
   command: string,
   { context, env }: { context: string; env: Environment },
 ): Promise<string> {
-  const failure = (why: string): CommandError =>
-    new CommandError(`the passwordCommand of the context ${context} ${why}`, { exitCode: 1 })
-  if (env[asking] !== undefined) throw failure('needs its own password')
+  const failure = (reason: string): CommandError =>
+    new CommandError(`the passwordCommand of the context ${context} ${reason}`, { exitCode: 1 })
+  if (env[passwordCommandVariable] !== undefined) throw failure('needs its own password')
   const child = spawn(command, {
     shell: true,
-    env: { ...env, [asking]: context },
+    env: { ...env, [passwordCommandVariable]: context },
     stdio: ['ignore', 'pipe', 'inherit'],
   })
-  const ended = new Promise<number | string>((resolve, reject) => {
+  const exited = new Promise<number | string>((resolve, reject) => {
     child.on('error', () => reject(failure('cannot be run')))
     child.on('close', (code, signal) => resolve(code ?? signal ?? 1))
   })
-  const pieces: Buffer[] = []
-  child.stdout.on('data', (piece: Buffer) => pieces.push(piece))
-  const code = await ended
+  const chunks: Buffer[] = []
+  child.stdout.on('data', (chunk: Buffer) => chunks.push(chunk))
+  const code = await exited
   if (code !== 0)
     throw failure(`ended with ${typeof code === 'number' ? `exit code ${code}` : code}`)
-  const [password = ''] = Buffer.concat(pieces).toString().split(/\r?\n/, 1)
+  const [password = ''] = Buffer.concat(chunks).toString().split(/\r?\n/, 1)
   if (password === '') throw failure('printed nothing')
   return password
 }

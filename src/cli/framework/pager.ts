@@ -5,9 +5,9 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { Writable } from 'node:stream'
 import type { OutputStream } from '../../platform/descriptor-output.js'
-import type { Environment } from './context.js'
-import { type Printing, printingTo } from './printing.js'
-import type { Io, Writing } from './run.js'
+import type { Environment } from './command.js'
+import type { Io, OutputState } from './command-run.js'
+import { createOutputWriter, type OutputWriter } from './output-writer.js'
 
 /** Undefined: the output goes to the terminal as it is. */
 export function pagerCommand({ PAGER, TERM = 'dumb' }: Environment): string | undefined {
@@ -16,60 +16,60 @@ export function pagerCommand({ PAGER, TERM = 'dumb' }: Environment): string | un
 }
 
 /** From now on everything is written to the pager, if there is one. */
-export function startPager(io: Io, writing: Writing): void {
+export function startPager(io: Io, output: OutputState): void {
   const command = pagerCommand(io.env)
-  if (command !== undefined) pageWith(command, io, writing)
+  if (command !== undefined) redirectToPager(command, io, output)
 }
 
-function pageWith(command: string, io: Io, writing: Writing): void {
-  const { warn } = writing
-  const held: string[] = []
+function redirectToPager(command: string, io: Io, output: OutputState): void {
+  const { warn } = output
+  const heldWarnings: string[] = []
   let child: ChildProcess | undefined
   let closed: Promise<void> | undefined
 
   /** Where output goes: the pager, or the terminal if there is no such program. */
   async function open(): Promise<OutputStream> {
     const env = { LESS: 'FRX', LV: '-c', ...io.env }
-    const isLine = /[^\w./+-]/.test(command)
-    const started = spawn(command, { env, shell: isLine, stdio: ['pipe', 'inherit', 'inherit'] })
-    const isThere = await new Promise<boolean>((resolve) => {
-      started.on('spawn', () => resolve(true))
-      started.on('error', () => resolve(false))
+    const needsShell = /[^\w./+-]/.test(command)
+    const pager = spawn(command, { env, shell: needsShell, stdio: ['pipe', 'inherit', 'inherit'] })
+    const hasSpawned = await new Promise<boolean>((resolve) => {
+      pager.on('spawn', () => resolve(true))
+      pager.on('error', () => resolve(false))
     })
-    if (!isThere) return io.stdout
-    child = started
+    if (!hasSpawned) return io.stdout
+    child = pager
     // Ctrl-C reaches the pager, too, and ends only what feeds it.
-    const stopCatching = io.onInterrupt(leave)
-    closed = new Promise((resolve) => started.on('close', () => resolve()))
+    const stopCatching = io.onInterrupt(closePipe)
+    closed = new Promise((resolve) => pager.on('close', () => resolve()))
     closed.then(stopCatching)
-    closed.then(leave)
-    started.stdin.on('error', leave)
-    return started.stdin
+    closed.then(closePipe)
+    pager.stdin.on('error', closePipe)
+    return pager.stdin
   }
 
-  let opened: Promise<OutputStream> | undefined
+  let pagerInput: Promise<OutputStream> | undefined
   const pipe = new Writable({
     write(data: Buffer, _encoding, done) {
-      opened ??= open()
-      opened.then((stream) => stream.write(data, done))
+      pagerInput ??= open()
+      pagerInput.then((stream) => stream.write(data, done))
     },
   })
-  const leave = (): void => {
+  const closePipe = (): void => {
     pipe.destroy(Object.assign(new Error('the pager was left'), { code: 'EPIPE' }))
   }
 
-  const printing = printingTo(pipe)
-  const paged: Printing = {
-    ...printing,
+  const writer = createOutputWriter(pipe)
+  const pagedWriter: OutputWriter = {
+    ...writer,
     async flush() {
-      await printing.flush()
+      await writer.flush()
       child?.stdin?.end()
       await closed
       child = undefined
-      for (const text of held.splice(0)) warn(text)
+      for (const text of heldWarnings.splice(0)) warn(text)
     },
   }
-  writing.printing = paged
-  writing.isPaged = true
-  writing.warn = (text) => (child === undefined ? warn(text) : void held.push(text))
+  output.writer = pagedWriter
+  output.isPaged = true
+  output.warn = (text) => (child === undefined ? warn(text) : void heldWarnings.push(text))
 }

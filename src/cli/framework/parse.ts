@@ -4,7 +4,7 @@
 // etcd's server reads its words with Go's own package instead, where `-name` is `--name`.
 import { Command, type Option } from 'commander'
 import { goQuote } from './argument.js'
-import { boolean, ValueError } from './values.js'
+import { parseBool, ValueError } from './flag-values.js'
 
 /** One flag: what the parser must know, whoever declared it. */
 export interface Flag {
@@ -15,17 +15,17 @@ export interface Flag {
   readonly key: string
   readonly isBoolean: boolean
   /** Reads a text, given what earlier words made of the flag; undefined at its first word. */
-  read(text: string, before: unknown): unknown
+  parse(text: string, previous: unknown): unknown
 }
 
-export interface Parsed {
+export interface ParsedArgs {
   /** Values of the flags that were given, by key. */
   readonly values: Readonly<Record<string, unknown>>
   /** Names of the flags that were given. */
-  readonly given: ReadonlySet<string>
+  readonly explicitFlags: ReadonlySet<string>
   readonly positionals: readonly string[]
   /** How many positionals stand before the first `--`; undefined without one. */
-  readonly beforeSeparator: number | undefined
+  readonly positionalsBeforeSeparator: number | undefined
 }
 
 /** A line that cannot be taken apart: see mistyped.ts for what is said of it. */
@@ -49,78 +49,84 @@ export class ParseError extends Error {
 }
 
 /** The words of a server: a flag has one dash or two, and no letter stands for it but -h. */
-export function parseServerWords(words: readonly string[], flags: readonly Flag[]): Parsed {
+export function parseServerArgs(args: readonly string[], flags: readonly Flag[]): ParsedArgs {
   try {
-    return parse(words, flags, { isServer: true })
+    return parseCommandLine(args, flags, { isServer: true })
   } catch (error) {
     if (!(error instanceof ParseError)) throw error
     throw new ParseError(error.message, { ...error, exitCode: 2 })
   }
 }
 
-export function parse(
-  words: readonly string[],
+export function parseCommandLine(
+  args: readonly string[],
   flags: readonly Flag[],
   { isServer = false }: { isServer?: boolean } = {},
-): Parsed {
+): ParsedArgs {
   const values: Record<string, unknown> = {}
-  const given = new Set<string>()
+  const explicitFlags = new Set<string>()
   const positionals: string[] = []
-  const rest = [...words].reverse() // the next word is the last
+  const rest = [...args].reverse() // the next word is the last
 
   const set = (flag: Flag, text: string): void => {
     try {
-      values[flag.key] = flag.read(text, values[flag.key])
+      values[flag.key] = flag.parse(text, values[flag.key])
     } catch (error) {
       if (!(error instanceof ValueError)) throw error
-      const shown = flag.short === undefined ? `--${flag.name}` : `-${flag.short}, --${flag.name}`
-      const what = `invalid argument ${goQuote(text)} for "${shown}" flag`
-      throw new ParseError(`${what}: ${error.message}`, { cause: error })
+      const flagLabel =
+        flag.short === undefined ? `--${flag.name}` : `-${flag.short}, --${flag.name}`
+      const message = `invalid argument ${goQuote(text)} for "${flagLabel}" flag`
+      throw new ParseError(`${message}: ${error.message}`, { cause: error })
     }
-    given.add(flag.name)
+    explicitFlags.add(flag.name)
   }
 
-  for (let word = rest.pop(); word !== undefined; word = rest.pop()) {
-    if (word === '--') {
-      const beforeSeparator = positionals.length
-      return { values, given, positionals: [...positionals, ...rest.reverse()], beforeSeparator }
+  for (let arg = rest.pop(); arg !== undefined; arg = rest.pop()) {
+    if (arg === '--') {
+      const positionalsBeforeSeparator = positionals.length
+      return {
+        values,
+        explicitFlags,
+        positionals: [...positionals, ...rest.reverse()],
+        positionalsBeforeSeparator,
+      }
     }
-    if (isServer && /^-[^-]./s.test(word)) longFlag(`-${word}`, { rest, flags, set })
-    else if (word.startsWith('--')) longFlag(word, { rest, flags, set })
-    else if (word.startsWith('-') && word.length > 1) shortFlags(word, { rest, flags, set })
-    else positionals.push(word)
+    if (isServer && /^-[^-]./s.test(arg)) parseLongFlag(`-${arg}`, { rest, flags, set })
+    else if (arg.startsWith('--')) parseLongFlag(arg, { rest, flags, set })
+    else if (arg.startsWith('-') && arg.length > 1) parseShortFlags(arg, { rest, flags, set })
+    else positionals.push(arg)
   }
-  return { values, given, positionals, beforeSeparator: undefined }
+  return { values, explicitFlags, positionals, positionalsBeforeSeparator: undefined }
 }
 
-interface Setting {
+interface ParserState {
   readonly rest: string[]
   readonly flags: readonly Flag[]
   set(flag: Flag, text: string): void
 }
 
-function longFlag(word: string, { rest, flags, set }: Setting): void {
-  const equals = word.indexOf('=')
-  const name = word.slice(2, equals < 0 ? undefined : equals)
-  if (name === '' || name.startsWith('-')) throw new ParseError(`bad flag syntax: ${word}`)
-  const flag = flags.find((one) => one.name === name)
+function parseLongFlag(arg: string, { rest, flags, set }: ParserState): void {
+  const equalsIndex = arg.indexOf('=')
+  const name = arg.slice(2, equalsIndex < 0 ? undefined : equalsIndex)
+  if (name === '' || name.startsWith('-')) throw new ParseError(`bad flag syntax: ${arg}`)
+  const flag = flags.find((candidate) => candidate.name === name)
   if (flag === undefined) throw new ParseError(`unknown flag: --${name}`, { unknownFlag: name })
-  const value = equals >= 0 ? word.slice(equals + 1) : flag.isBoolean ? 'true' : rest.pop()
-  if (value === undefined) throw new ParseError(`flag needs an argument: ${word}`)
+  const value = equalsIndex >= 0 ? arg.slice(equalsIndex + 1) : flag.isBoolean ? 'true' : rest.pop()
+  if (value === undefined) throw new ParseError(`flag needs an argument: ${arg}`)
   set(flag, value)
 }
 
 /** `-hw json`: letters in a row; the first that takes a value takes all that follows. */
-function shortFlags(word: string, { rest, flags, set }: Setting): void {
-  let letters = word.slice(1)
+function parseShortFlags(arg: string, { rest, flags, set }: ParserState): void {
+  let letters = arg.slice(1)
   while (letters !== '') {
     const [letter = ''] = letters
-    const where = `'${letter}' in -${letters}`
-    const flag = flags.find((one) => one.short === letter)
+    const location = `'${letter}' in -${letters}`
+    const flag = flags.find((candidate) => candidate.short === letter)
     if (flag === undefined) {
       // `-prefix` may be a dash too few.
       const unknownFlag = flags.some(({ name }) => name === letters) ? letters : letter
-      throw new ParseError(`unknown shorthand flag: ${where}`, { unknownFlag })
+      throw new ParseError(`unknown shorthand flag: ${location}`, { unknownFlag })
     }
     const attached = letters.slice(letter.length)
     const hasEquals = attached.startsWith('=') && attached.length > 1
@@ -130,7 +136,7 @@ function shortFlags(word: string, { rest, flags, set }: Setting): void {
       continue
     }
     const value = hasEquals ? attached.slice(1) : attached !== '' ? attached : rest.pop()
-    if (value === undefined) throw new ParseError(`flag needs an argument: ${where}`)
+    if (value === undefined) throw new ParseError(`flag needs an argument: ${location}`)
     set(flag, value)
     return
   }
@@ -139,48 +145,48 @@ function shortFlags(word: string, { rest, flags, set }: Setting): void {
 /** `--no-password` has the key noPassword: it is no negation of `--password`. */
 export interface DeclaredFlag extends Flag {
   /** What it holds when nobody gives it. */
-  readonly initial: unknown
+  readonly defaultValue: unknown
 }
 
 /**
  * A commander Command, typed so that the flags are inferred from the calls that declare them.
  * `Flags` is what options() gets for the declarations so far.
  */
-export interface Declaration<Flags = unknown> {
+export interface ArgsDeclaration<Flags = unknown> {
   readonly flags?: Flags
-  argument(form: string): Declaration<Flags>
+  argument(syntax: string): ArgsDeclaration<Flags>
   option<F extends string>(
-    form: F,
-    about: string,
-  ): Declaration<Flags & Held<F, Plain<F> | undefined>>
+    syntax: F,
+    description: string,
+  ): ArgsDeclaration<Flags & FlagProperty<F, RawValue<F> | undefined>>
   option<F extends string>(
-    form: F,
-    about: string,
-    initial: Plain<F>,
-  ): Declaration<Flags & Held<F, Plain<F>>>
+    syntax: F,
+    description: string,
+    defaultValue: RawValue<F>,
+  ): ArgsDeclaration<Flags & FlagProperty<F, RawValue<F>>>
   option<F extends string, Value>(
-    form: F,
-    about: string,
-    read: (text: string, before: Value | undefined) => Value,
-  ): Declaration<Flags & Held<F, Value | undefined>>
+    syntax: F,
+    description: string,
+    parseValue: (text: string, previous: Value | undefined) => Value,
+  ): ArgsDeclaration<Flags & FlagProperty<F, Value | undefined>>
   option<F extends string, Value>(
-    form: F,
-    about: string,
-    read: (text: string, before: Value) => Value,
-    initial: Value,
-  ): Declaration<Flags & Held<F, Value>>
+    syntax: F,
+    description: string,
+    parseValue: (text: string, previous: Value) => Value,
+    defaultValue: Value,
+  ): ArgsDeclaration<Flags & FlagProperty<F, Value>>
   /** For a default that help shows in other words. */
-  createOption(form: string, about: string): Option
-  addOption<Other>(option: Option): Declaration<Flags & Other>
+  createOption(syntax: string, description: string): Option
+  addOption<Other>(option: Option): ArgsDeclaration<Flags & Other>
 }
 
 /** What options() gets of the flags that `Words` declares. */
-export type FlagsOf<Words extends (command: Declaration) => Declaration> = NonNullable<
-  ReturnType<Words>['flags']
+export type FlagsOf<Declare extends (command: ArgsDeclaration) => ArgsDeclaration> = NonNullable<
+  ReturnType<Declare>['flags']
 >
 
 /** `-l, --sort-by <string>` is held as sortBy. */
-type Held<Form extends string, Value> = Form extends `${string}--${infer Name}`
+type FlagProperty<Form extends string, Value> = Form extends `${string}--${infer Name}`
   ? Record<CamelCase<Name extends `${infer Bare} ${string}` ? Bare : Name>, Value>
   : never
 
@@ -189,24 +195,24 @@ type CamelCase<Name extends string> = Name extends `${infer First}-${infer Rest}
   : Name
 
 /** What a flag holds that no function reads. */
-type Plain<Form extends string> = Form extends `${string}<${string}` ? string : boolean
+type RawValue<Form extends string> = Form extends `${string}<${string}` ? string : boolean
 
 /** Declares what a command or the tool itself takes, and gives back what it was declared to. */
-export type Words = <To extends Declaration>(command: To) => To
+export type ArgsDeclarer = <To extends ArgsDeclaration>(command: To) => To
 
 /** Declares a command on a commander Command and returns its options in the tokenizer's form. */
-export function declaredFlags(
-  words: (command: Declaration) => Declaration,
+export function collectFlags(
+  declareArgs: (command: ArgsDeclaration) => ArgsDeclaration,
 ): readonly DeclaredFlag[] {
   const command = new Command()
-  words(command)
-  return command.options.map(flagOf)
+  declareArgs(command)
+  return command.options.map(toDeclaredFlag)
 }
 
-export const initialValues = (flags: readonly DeclaredFlag[]): Record<string, unknown> =>
-  Object.fromEntries(flags.map(({ key, initial }) => [key, initial]))
+export const defaultFlagValues = (flags: readonly DeclaredFlag[]): Record<string, unknown> =>
+  Object.fromEntries(flags.map(({ key, defaultValue }) => [key, defaultValue]))
 
-function flagOf(option: Option): DeclaredFlag {
+function toDeclaredFlag(option: Option): DeclaredFlag {
   const isBoolean = !option.required && !option.optional
   const attribute = option.attributeName()
   return {
@@ -215,7 +221,7 @@ function flagOf(option: Option): DeclaredFlag {
     // commander takes `--no-password` for the negation of `--password`; pflag has no negation.
     key: option.negate ? `no${attribute.charAt(0).toUpperCase()}${attribute.slice(1)}` : attribute,
     isBoolean,
-    initial: option.defaultValue,
-    read: option.parseArg ?? (isBoolean ? boolean : (text) => text),
+    defaultValue: option.defaultValue,
+    parse: option.parseArg ?? (isBoolean ? parseBool : (text) => text),
   }
 }

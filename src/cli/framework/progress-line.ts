@@ -5,9 +5,9 @@
 // gives it to cron. ora draws and erases the line. Its start() is not used, because that replaces
 // process.stdout.write and runs a timer that ignores the injected clock.
 import { humanSize } from '../output/numbers.js'
-import type { CommandContext } from './context.js'
+import type { CommandContext } from './command.js'
 
-export type Watched = Pick<CommandContext, 'stderr' | 'clock'>
+export type ProgressDeps = Pick<CommandContext, 'stderr' | 'clock'>
 
 const frameMs = 80
 
@@ -46,7 +46,7 @@ class FrameBuffer {
 }
 
 /** Shows the text of the moment. Where standard error is no terminal nothing is written. */
-export async function startProgressLine({ stderr, clock }: Watched, text: () => string) {
+export async function startProgressLine({ stderr, clock }: ProgressDeps, text: () => string) {
   if (!stderr.isTTY) return { stop() {} }
   const { default: ora } = await import('ora')
   const buffer = new FrameBuffer()
@@ -54,38 +54,38 @@ export async function startProgressLine({ stderr, clock }: Watched, text: () => 
   const stream = buffer as Partial<NodeJS.WriteStream> as NodeJS.WriteStream
   // ora would look at the process itself for whether somebody is there; that was decided above.
   const spinner = ora({ stream, isEnabled: true, discardStdin: false, hideCursor: false })
-  let isTaken = true
+  let isFrameWritten = true
   let isShown = false
   const draw = (): void => {
-    if (!isTaken || !((stderr.columns ?? 0) >= columnsMin)) return
-    isTaken = false
+    if (!isFrameWritten || !((stderr.columns ?? 0) >= columnsMin)) return
+    isFrameWritten = false
     isShown = true
     spinner.text = text().replace(/\p{C}/gu, '?')
     spinner.render()
     stderr.write(`${wrapOff}${buffer.flush()}${wrapOn}`, () => {
-      isTaken = true
+      isFrameWritten = true
     })
   }
   draw()
-  const frames = clock.every(frameMs, draw)
+  const frameTimer = clock.every(frameMs, draw)
   return {
     stop() {
-      frames.cancel()
+      frameTimer.cancel()
       spinner.stop()
       if (isShown) stderr.write(buffer.flush())
     },
   }
 }
 
-const widthColumns = 30
+const barWidthColumns = 30
 
 /** `[==============>               ] 29/60 s` */
 export async function startProgressBar(
-  ctx: Watched,
+  ctx: ProgressDeps,
   { total, unit }: { total: number; unit: string },
 ): Promise<{ advance(count?: number): void; stop(): void }> {
   let done = 0
-  const line = await startProgressLine(ctx, () => barText(done, total, unit))
+  const line = await startProgressLine(ctx, () => formatProgressBar(done, total, unit))
   return {
     advance(count = 1) {
       done = Math.min(done + count, total)
@@ -94,33 +94,33 @@ export async function startProgressBar(
   }
 }
 
-export function barText(done: number, total: number, unit: string): string {
-  const filled = Math.floor((done / total) * widthColumns)
-  const head = filled < widthColumns ? '>' : ''
-  const bar = `${'='.repeat(filled)}${head}`.padEnd(widthColumns)
+export function formatProgressBar(done: number, total: number, unit: string): string {
+  const filled = Math.floor((done / total) * barWidthColumns)
+  const head = filled < barWidthColumns ? '>' : ''
+  const bar = `${'='.repeat(filled)}${head}`.padEnd(barWidthColumns)
   return `[${bar}] ${done}/${total} ${unit}`
 }
 
-interface Amount {
+interface ByteProgress {
   doneBytes: number
   totalBytes: number
 }
 
 /** Runs the work, which tells `show` how far it has come, as often as it likes. */
 export async function withSpinner<T>(
-  ctx: Watched,
+  ctx: ProgressDeps,
   title: string,
-  work: (show: (amount: Amount) => void) => Promise<T>,
+  task: (report: (progress: ByteProgress) => void) => Promise<T>,
 ): Promise<T> {
   const startedAt = ctx.clock.now()
-  let reached: Amount | undefined
+  let latestProgress: ByteProgress | undefined
   const line = await startProgressLine(ctx, () => {
-    if (reached === undefined) return title
-    return `${title}: ${amountText(reached, ctx.clock.now() - startedAt)}`
+    if (latestProgress === undefined) return title
+    return `${title}: ${formatByteProgress(latestProgress, ctx.clock.now() - startedAt)}`
   })
   try {
-    return await work((amount) => {
-      reached = amount
+    return await task((progress) => {
+      latestProgress = progress
     })
   } finally {
     line.stop()
@@ -128,11 +128,14 @@ export async function withSpinner<T>(
 }
 
 /** `12 MB of 1.1 GB, 96 MB/s, 11 s left` */
-export function amountText({ doneBytes, totalBytes }: Amount, elapsedMs: number): string {
+export function formatByteProgress(
+  { doneBytes, totalBytes }: ByteProgress,
+  elapsedMs: number,
+): string {
   const size = `${humanSize(doneBytes)} of ${humanSize(totalBytes)}`
   if (elapsedMs <= 0 || doneBytes === 0) return size
   const bytesPerSecond = Math.round((doneBytes / elapsedMs) * 1000)
-  const leftBytes = Math.max(totalBytes - doneBytes, 0)
-  const secondsLeft = Math.ceil(leftBytes / Math.max(bytesPerSecond, 1))
+  const remainingBytes = Math.max(totalBytes - doneBytes, 0)
+  const secondsLeft = Math.ceil(remainingBytes / Math.max(bytesPerSecond, 1))
   return `${size}, ${humanSize(bytesPerSecond)}/s, ${secondsLeft} s left`
 }

@@ -2,10 +2,10 @@
 // terminal nothing of the answer is shown; elsewhere one line of standard input is the answer.
 // SIGINT, SIGTERM and Ctrl-C give the terminal back and end the command: with code 255, as in
 // etcdctl, where a password was asked for, else with 5.
-import { argument } from './argument.js'
-import { CommandError } from './context.js'
+import { bytesToArg } from './argument.js'
+import { CommandError } from './command.js'
 
-export interface Prompting {
+export interface PromptDeps {
   readonly stdin: NodeJS.ReadableStream & {
     readonly isTTY?: boolean
     readonly readableEnded?: boolean
@@ -17,11 +17,11 @@ export interface Prompting {
 }
 
 /** Longest answer that is waited for, so that a stream without line feeds cannot fill memory. */
-const answerBytesMax = 64 * 1024
+const lineBytesMax = 64 * 1024
 
-export async function askPassword(
+export async function promptPassword(
   prompt: string | undefined,
-  { stdin, write, onInterrupt }: Prompting,
+  { stdin, write, onInterrupt }: PromptDeps,
 ): Promise<string> {
   const setRaw = (isRaw: boolean): void => {
     if (stdin.isTTY) stdin.setRawMode?.(isRaw)
@@ -31,9 +31,9 @@ export async function askPassword(
   const interrupted = new AbortController()
   const stopCatching = onInterrupt(() => interrupted.abort())
   try {
-    const answer = await readLine(stdin, interrupted.signal)
+    const password = await readLine(stdin, interrupted.signal)
     if (prompt !== undefined) await write('\n')
-    return answer.trim()
+    return password.trim()
   } catch (error) {
     // The shell's next prompt has a line of its own.
     if (stdin.isTTY && prompt !== undefined) await write('\n')
@@ -45,9 +45,9 @@ export async function askPassword(
 }
 
 /** Asks a question whose answer can be seen. Anything but y and yes is a no. */
-export async function askYes(
+export async function promptYesNo(
   question: string,
-  { stdin, write, onInterrupt }: Prompting,
+  { stdin, write, onInterrupt }: PromptDeps,
 ): Promise<boolean> {
   await write(`${question} [y/N] `)
   const interrupted = new AbortController()
@@ -63,33 +63,33 @@ export async function askYes(
 }
 
 /** One line, byte by byte, so that what follows it stays in the stream for the next reader. */
-function readLine(stdin: Prompting['stdin'], interrupted: AbortSignal): Promise<string> {
+function readLine(stdin: PromptDeps['stdin'], interrupted: AbortSignal): Promise<string> {
   const line: number[] = []
   return new Promise((resolve, reject) => {
-    const settle = (act: () => void): void => {
+    const settle = (complete: () => void): void => {
       stdin.pause()
       stdin.off('readable', onReadable)
       stdin.off('end', onEnd)
       stdin.off('error', onError)
       interrupted.removeEventListener('abort', onInterrupt)
-      act()
+      complete()
     }
-    const answer = (): void => settle(() => resolve(argument(Buffer.from(line))))
-    const onEnd = answer
+    const finishLine = (): void => settle(() => resolve(bytesToArg(Buffer.from(line))))
+    const onEnd = finishLine
     const onError = (error: Error): void => settle(() => reject(error))
     const onInterrupt = (): void =>
-      settle(() => reject(new CommandError('', { exitCode: interruptedCode })))
+      settle(() => reject(new CommandError('', { exitCode: interruptedExitCode })))
     const onReadable = (): void => {
-      for (let piece = stdin.read(1); piece !== null; piece = stdin.read(1)) {
-        const byte = Buffer.from(piece)[0] ?? 0
-        const what = meaning(byte, stdin.isTTY === true)
-        const isFull = line.length >= answerBytesMax
-        if (what === 'interrupt' || what === 'end' || isFull) {
-          if (what === 'interrupt') onInterrupt()
-          else answer()
+      for (let chunk = stdin.read(1); chunk !== null; chunk = stdin.read(1)) {
+        const byte = Buffer.from(chunk)[0] ?? 0
+        const action = classifyByte(byte, stdin.isTTY === true)
+        const isFull = line.length >= lineBytesMax
+        if (action === 'interrupt' || action === 'end' || isFull) {
+          if (action === 'interrupt') onInterrupt()
+          else finishLine()
           return
         }
-        if (what === 'erase') line.pop()
+        if (action === 'erase') line.pop()
         else line.push(byte)
       }
     }
@@ -106,17 +106,17 @@ function readLine(stdin: Prompting['stdin'], interrupted: AbortSignal): Promise<
 }
 
 /** etcdctl's code for a question that was not answered. */
-const interruptedCode = 255
+const interruptedExitCode = 255
 
-type Meaning = 'interrupt' | 'end' | 'erase' | 'text'
+type KeyAction = 'interrupt' | 'end' | 'erase' | 'text'
 
 /** A raw terminal hands over the keys that it otherwise acts on itself. */
-function meaning(byte: number, isTerminal: boolean): Meaning {
+function classifyByte(byte: number, isTerminal: boolean): KeyAction {
   if (byte === 0x0a) return 'end'
-  return (isTerminal ? keys.get(byte) : undefined) ?? 'text'
+  return (isTerminal ? controlKeys.get(byte) : undefined) ?? 'text'
 }
 
-const keys: ReadonlyMap<number, Meaning> = new Map([
+const controlKeys: ReadonlyMap<number, KeyAction> = new Map([
   [0x03, 'interrupt'],
   [0x04, 'end'],
   [0x0d, 'end'],

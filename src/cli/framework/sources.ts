@@ -3,78 +3,85 @@
 
 import type { Connection } from '../../connection/connect.js'
 import { openEnd } from '../../connection/key-range.js'
-import { knownPart, type Level } from '../../data/keyspace/level.js'
-import { openSource } from '../../data/keyspace/open.js'
+import { coveredDirectory, type KeyDirectory } from '../../data/keyspace/key-directory.js'
+import { openSource } from '../../data/keyspace/open-source.js'
 import type { Source } from '../../data/keyspace/source.js'
-import { otherClusterIn, parseSource, type SourceWord } from '../../data/keyspace/source-word.js'
+import {
+  otherClusterOf,
+  parseSourceSpec,
+  type SourceSpec,
+} from '../../data/keyspace/source-spec.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
-import { shownText } from '../output/shown-text.js'
-import { bytes, type CommandContext, UsageError } from './context.js'
-import { ValueError } from './values.js'
+import { displayText } from '../output/display-text.js'
+import { argToBytes, type CommandContext, UsageError } from './command.js'
+import { ValueError } from './flag-values.js'
 
-export const fromHelp =
+export const fromFlagHelp =
   'read from a revision, a backup (FILE@REV, FOLDER@14:05, FOLDER@20m), an export, a data ' +
   'directory, or a cluster (URL or context)'
 
-export function sourceWord(text: string): SourceWord {
+export function parseSourceFlag(text: string): SourceSpec {
   try {
-    return parseSource(text)
+    return parseSourceSpec(text)
   } catch (error) {
     if (error instanceof RangeError) throw new ValueError(error.message)
     throw error
   }
 }
 
-export function separatorOf(text: string): Buffer {
+export function parseSeparator(text: string): Buffer {
   if (text === '') throw new UsageError('--separator needs at least one character')
-  return bytes(text)
+  return argToBytes(text)
 }
 
 /** `staging` is a context where there is one of that name, and `./staging` always a file. */
-export async function withContexts(
+export async function resolveContextName(
   ctx: Pick<CommandContext, 'hasContext'>,
-  word: SourceWord | undefined,
-): Promise<SourceWord | undefined> {
-  if (word?.kind !== 'path' || !(await ctx.hasContext(word.path))) return word
-  const { path: context, kind: _kind, ...moment } = word
+  spec: SourceSpec | undefined,
+): Promise<SourceSpec | undefined> {
+  if (spec?.kind !== 'path' || !(await ctx.hasContext(spec.path))) return spec
+  const { path: context, kind: _kind, ...moment } = spec
   return { kind: 'cluster', context, ...moment }
 }
 
 /** The folder of the backup that a context names for its cluster. */
-async function backupOf(ctx: CommandContext, word: SourceWord): Promise<string | undefined> {
-  if (word.kind === 'path' || word.endpoints !== undefined) return undefined
-  if (word.context === undefined) return ctx.settings.context?.backup
+async function contextBackupPath(
+  ctx: CommandContext,
+  spec: SourceSpec,
+): Promise<string | undefined> {
+  if (spec.kind === 'path' || spec.endpoints !== undefined) return undefined
+  if (spec.context === undefined) return ctx.settings.context?.backup
   const { readContexts } = await import('./contexts/file.js')
-  const { contextsFile } = await import('./contexts/location.js')
-  return (await readContexts(contextsFile(ctx.env))).context(word.context, true).backup
+  const { locateContextsFile } = await import('./contexts/location.js')
+  return (await readContexts(locateContextsFile(ctx.env))).context(spec.context, true).backup
 }
 
 /** To the cluster that a source is; the one that the flags name where it is none. */
-export async function connectionOf(
+export async function connectToSource(
   ctx: CommandContext,
-  word: SourceWord | undefined,
+  spec: SourceSpec | undefined,
 ): Promise<Connection> {
-  const place = otherClusterIn(await withContexts(ctx, word))
-  return place === undefined ? ctx.connect() : ctx.connectTo(place)
+  const otherCluster = otherClusterOf(await resolveContextName(ctx, spec))
+  return otherCluster === undefined ? ctx.connect() : ctx.connectTo(otherCluster)
 }
 
 /** Whoever asks for it closes it. */
-export async function openedSource(
+export async function openCommandSource(
   ctx: CommandContext,
-  word: SourceWord | undefined,
+  spec: SourceSpec | undefined,
 ): Promise<Source> {
-  const found = (await withContexts(ctx, word)) ?? { kind: 'cluster' }
-  const { time, revision } = found
-  const path = await backupOf(ctx, found)
-  if (path !== undefined && time !== undefined) return openedWord(ctx, { kind: 'path', path, time })
-  const cluster = await openedWord(ctx, found, path)
-  if (path === undefined || revision === undefined || !(await isForgotten(cluster))) return cluster
+  const resolvedSpec = (await resolveContextName(ctx, spec)) ?? { kind: 'cluster' }
+  const { time, revision } = resolvedSpec
+  const path = await contextBackupPath(ctx, resolvedSpec)
+  if (path !== undefined && time !== undefined) return openSpec(ctx, { kind: 'path', path, time })
+  const cluster = await openSpec(ctx, resolvedSpec, path)
+  if (path === undefined || revision === undefined || !(await isCompacted(cluster))) return cluster
   await cluster.close()
-  return openedWord(ctx, { kind: 'path', path, revision })
+  return openSpec(ctx, { kind: 'path', path, revision })
 }
 
 /** Whether the cluster has compacted the revision: its backup answers then. */
-async function isForgotten(source: Source): Promise<boolean> {
+async function isCompacted(source: Source): Promise<boolean> {
   try {
     await source.counts([{ key: openEnd, range_end: Buffer.alloc(0) }])
     return false
@@ -85,10 +92,11 @@ async function isForgotten(source: Source): Promise<boolean> {
   }
 }
 
-function openedWord(ctx: CommandContext, word: SourceWord, path?: string): Promise<Source> {
+function openSpec(ctx: CommandContext, spec: SourceSpec, backupPath?: string): Promise<Source> {
   const { clock, files, bucket } = ctx
-  return openSource(word, {
-    connect: (place) => (place === undefined ? ctx.connect() : ctx.connectTo(place)),
+  return openSource(spec, {
+    connect: (otherCluster) =>
+      otherCluster === undefined ? ctx.connect() : ctx.connectTo(otherCluster),
     endpoints: () => ctx.endpoints(),
     get context() {
       return ctx.settings.context?.name
@@ -97,19 +105,24 @@ function openedWord(ctx: CommandContext, word: SourceWord, path?: string): Promi
     get call() {
       return { deadlineMs: ctx.globals.commandTimeoutMs }
     },
-    backup: path === undefined ? undefined : { path, tell: (text) => ctx.warn(`${text}\n`) },
-    ...{ clock, files, bucket },
+    backup:
+      backupPath === undefined
+        ? undefined
+        : { path: backupPath, warn: (text) => ctx.warn(`${text}\n`) },
+    clock,
+    files,
+    bucket,
   })
 }
 
 export async function withSource<T>(
   ctx: CommandContext,
-  word: SourceWord | undefined,
-  work: (source: Source) => Promise<T>,
+  spec: SourceSpec | undefined,
+  action: (source: Source) => Promise<T>,
 ): Promise<T> {
-  const source = await openedSource(ctx, word)
+  const source = await openCommandSource(ctx, spec)
   try {
-    return await work(source)
+    return await action(source)
   } finally {
     await source.close()
   }
@@ -119,10 +132,14 @@ export async function withSource<T>(
  * An empty answer is no failure; a person may wonder, though.
  * @throws SourceError where an export says nothing about the level
  */
-export async function tellEmpty(ctx: CommandContext, source: Source, level: Level): Promise<void> {
-  const { prefix } = level
-  knownPart(source, level)
+export async function reportNoKeys(
+  ctx: CommandContext,
+  source: Source,
+  directory: KeyDirectory,
+): Promise<void> {
+  const { prefix } = directory
+  coveredDirectory(source, directory)
   if (!ctx.stderr.isTTY) return
-  const where = prefix.length === 0 ? '' : ` below ${shownText(prefix)}`
-  ctx.warn(`no keys${where} in ${source.name} at revision ${await source.revision()}\n`)
+  const location = prefix.length === 0 ? '' : ` below ${displayText(prefix)}`
+  ctx.warn(`no keys${location} in ${source.name} at revision ${await source.revision()}\n`)
 }

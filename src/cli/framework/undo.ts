@@ -1,108 +1,115 @@
 // undo.ts: what is said after a command has changed many keys: the command that undoes it. The old
 // values are kept on this machine, because the cluster forgets them at its next compaction.
 import path from 'node:path'
-import type { Written } from '../../data/keyspace/apply.js'
-import { type PastFolder, type PastKey, PastWriter } from '../../data/keyspace/saved-past.js'
-import type { OtherCluster } from '../../data/keyspace/source-word.js'
+import type { CommitInfo } from '../../data/keyspace/apply.js'
+import type { OtherCluster } from '../../data/keyspace/source-spec.js'
+import { type UndoEntry, type UndoFolder, UndoWriter } from '../../data/keyspace/undo-log.js'
 import { hexId } from '../output/numbers.js'
-import type { CommandContext, Environment } from './context.js'
-import { messageOf } from './endpoints.js'
-import { endpointsAt } from './other-cluster.js'
-import { printedCommand } from './printed-command.js'
-import { ValueError } from './values.js'
+import type { CommandContext, Environment } from './command.js'
+import { errorMessage } from './endpoints.js'
+import { ValueError } from './flag-values.js'
+import { clusterEndpoints } from './other-cluster.js'
+import { formatSuggestedCommand } from './suggested-command.js'
 
-export interface Undo {
+export interface UndoRecorder {
   /** False: the old values are not kept, which tell() says. */
-  add(keys: readonly PastKey[], where: Written): Promise<boolean>
+  add(keys: readonly UndoEntry[], commit: CommitInfo): Promise<boolean>
   /** The old values of a revision are not to be had. */
-  fail(where: Written, error: unknown): void
+  fail(commit: CommitInfo, error: unknown): void
   /** Prints the command, if anything was changed. */
-  tell(place?: OtherCluster): Promise<void>
+  finish(otherCluster?: OtherCluster): Promise<void>
 }
 
 /** Undefined where there is no home directory, nor another place. */
-function stateFolder({ XDG_STATE_HOME: own, HOME, USERPROFILE }: Environment): string | undefined {
+function stateDirectory({
+  XDG_STATE_HOME: stateHome,
+  HOME,
+  USERPROFILE,
+}: Environment): string | undefined {
   const home = HOME || USERPROFILE
   // A relative one is no place: it would be another in every folder.
-  if (own !== undefined && path.isAbsolute(own)) return path.join(own, 'tsctl')
+  if (stateHome !== undefined && path.isAbsolute(stateHome)) return path.join(stateHome, 'tsctl')
   return home && path.join(home, '.local', 'state', 'tsctl')
 }
 
-export function pastFolder({ env, files, clock }: CommandContext): PastFolder | undefined {
-  const folder = stateFolder(env)
+export function undoLocation({ env, files, clock }: CommandContext): UndoFolder | undefined {
+  const folder = stateDirectory(env)
   return folder === undefined ? undefined : { files, folder, wallMs: clock.wall() }
 }
 
-export function newUndo(ctx: CommandContext): Undo {
-  const place = pastFolder(ctx)
-  const writer = place && new PastWriter(place, ctx.random.below(2 ** 32))
+export function createUndoRecorder(ctx: CommandContext): UndoRecorder {
+  const location = undoLocation(ctx)
+  const writer = location && new UndoWriter(location, ctx.random.below(2 ** 32))
   const revisions = new Set<number>()
-  let level: KeyLevel | undefined
+  let commonPrefix: CommonPrefix | undefined
   let clusterId = '0'
-  let problem = writer === undefined ? 'there is no home directory' : undefined
+  let failureReason = writer === undefined ? 'there is no home directory' : undefined
 
-  function fail(where: Written, error: unknown): void {
-    revisions.add(where.revision)
-    problem ??= messageOf(error)
+  function fail(commit: CommitInfo, error: unknown): void {
+    revisions.add(commit.revision)
+    failureReason ??= errorMessage(error)
   }
 
-  async function keep(other: OtherCluster | undefined): Promise<void> {
-    const sorted = [...revisions].sort((one, other) => one - other)
+  async function save(otherCluster: OtherCluster | undefined): Promise<void> {
+    const sorted = [...revisions].sort((a, b) => a - b)
     const [first = 0, last = first] = [sorted[0], sorted.at(-1)]
-    if (problem === undefined) {
-      const endpoints = await endpointsAt(ctx, other)
-      const about = { clusterId: hexId(clusterId), endpoints }
-      await writer?.finish(about, { first, last }).catch((error) => {
-        problem = messageOf(error)
+    if (failureReason === undefined) {
+      const endpoints = await clusterEndpoints(ctx, otherCluster)
+      const clusterInfo = { clusterId: hexId(clusterId), endpoints }
+      await writer?.finish(clusterInfo, { first, last }).catch((error) => {
+        failureReason = errorMessage(error)
       })
     }
-    if (problem !== undefined) await writer?.abandon()
+    if (failureReason !== undefined) await writer?.abandon()
   }
 
   return {
-    async add(keys, where) {
-      revisions.add(where.revision)
-      clusterId = where.clusterId
-      for (const { key } of keys) level = widened(level, key)
-      if (problem === undefined) {
-        await writer?.add(keys, where.revision).catch((error) => fail(where, error))
+    async add(keys, commit) {
+      revisions.add(commit.revision)
+      clusterId = commit.clusterId
+      for (const { key } of keys) commonPrefix = widenPrefix(commonPrefix, key)
+      if (failureReason === undefined) {
+        await writer?.add(keys, commit.revision).catch((error) => fail(commit, error))
       }
-      return problem === undefined
+      return failureReason === undefined
     },
     fail,
-    async tell(other) {
+    async finish(otherCluster) {
       if (revisions.size === 0) return writer?.abandon()
-      await keep(other)
-      if (problem !== undefined) {
-        const end = 'the undo works only until the next compaction of the cluster'
-        ctx.warn(`the old values could not be saved here (${problem}): ${end}\n`)
+      await save(otherCluster)
+      if (failureReason !== undefined) {
+        const consequence = 'the undo works only until the next compaction of the cluster'
+        ctx.warn(`the old values could not be saved here (${failureReason}): ${consequence}\n`)
       }
       // Without the old values not every key may have been seen.
-      const within = problem === undefined && level !== undefined ? levelWord(level) : ''
-      const words = ['rollback', ...(within === '' ? [] : [within]), '--changes']
-      const undo = [...words, revisionRanges([...revisions])]
-      ctx.warn(`undo: ${printedCommand(undo, ctx, other)}\n`)
+      const prefixArg =
+        failureReason === undefined && commonPrefix !== undefined
+          ? formatPrefixArg(commonPrefix)
+          : ''
+      const args = ['rollback', ...(prefixArg === '' ? [] : [prefixArg]), '--changes']
+      const undoArgs = [...args, formatRevisionRanges([...revisions])]
+      ctx.warn(`undo: ${formatSuggestedCommand(undoArgs, ctx, otherCluster)}\n`)
     },
   }
 }
 
 /** What all keys begin with, so that the undo looks at no others. */
-interface KeyLevel {
-  readonly start: Buffer
+interface CommonPrefix {
+  readonly prefix: Buffer
   readonly isOneKey: boolean
 }
 
-function widened(level: KeyLevel | undefined, key: Buffer): KeyLevel {
-  if (level === undefined) return { start: Buffer.from(key), isOneKey: true }
-  const { start } = level
-  const end = start.findIndex((byte, at) => byte !== key[at])
-  if (end < 0) return start.length === key.length ? level : { start, isOneKey: false }
-  return { start: start.subarray(0, end), isOneKey: false }
+function widenPrefix(commonPrefix: CommonPrefix | undefined, key: Buffer): CommonPrefix {
+  if (commonPrefix === undefined) return { prefix: Buffer.from(key), isOneKey: true }
+  const { prefix } = commonPrefix
+  const end = prefix.findIndex((byte, index) => byte !== key[index])
+  if (end < 0) return prefix.length === key.length ? commonPrefix : { prefix, isOneKey: false }
+  return { prefix: prefix.subarray(0, end), isOneKey: false }
 }
 
 /** Empty where a shell or a person could not read it. */
-function levelWord({ start, isOneKey }: KeyLevel): string {
-  const bytes = isOneKey ? start : start.subarray(0, start.lastIndexOf('/') + 1)
+function formatPrefixArg({ prefix, isOneKey }: CommonPrefix): string {
+  const bytes = isOneKey ? prefix : prefix.subarray(0, prefix.lastIndexOf('/') + 1)
   const text = bytes.toString()
   return text.startsWith('-') || /[\p{C}\ufffd]/u.test(text) ? '' : text
 }
@@ -114,11 +121,11 @@ export interface RevisionRange {
 }
 
 /** As `rollback --changes` takes them: `1835-1841,1850`. */
-export function revisionRanges(revisions: readonly number[]): string {
+export function formatRevisionRanges(revisions: readonly number[]): string {
   const ranges: { first: number; last: number }[] = []
   for (const revision of revisions.toSorted((a, b) => a - b)) {
-    const open = ranges.at(-1)
-    if (open !== undefined && revision <= open.last + 1) open.last = revision
+    const lastRange = ranges.at(-1)
+    if (lastRange !== undefined && revision <= lastRange.last + 1) lastRange.last = revision
     else ranges.push({ first: revision, last: revision })
   }
   return ranges.map(({ first, last }) => (first === last ? first : `${first}-${last}`)).join(',')

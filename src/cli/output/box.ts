@@ -6,71 +6,74 @@
 // cli-table3 draws tables of up to libraryRowsMax rows. It needs all rows at once, and its time
 // grows with their square, so newBoxDrawer() streams the same bytes for larger and endless tables.
 import CliTable3 from 'cli-table3'
-import { type Ink, noPaint, type Paint } from './ink.js'
+import { noPaint, type Paint, type TextStyle } from './colors.js'
 import type { TableStyle } from './result.js'
 
 type Row = readonly string[]
 
-export interface Box {
+export interface TableText {
   titles: readonly string[]
   rows: readonly Row[]
   /** Of each column: whether it is aligned left; the others stand right, as in etcdctl. */
-  isLeft: readonly boolean[]
+  isLeftAligned: readonly boolean[]
 }
 
-export interface Look {
+export interface TableAppearance {
   tableStyle: TableStyle
   paint: Paint
 }
 
 /** cli-table3 takes 0.4 s for 1,000 rows. */
-const libraryRowsMax = 50
+const maxLibraryRows = 50
 
 /** Rows per chunk of a large table, which would take much memory as one string. */
-const chunkRows = 200
+const rowsPerChunk = 200
 
 /** One space on each side of a cell. */
-const padding = 2
+const cellPadding = 2
 
 /** The bars left and right of a table with one cell. */
-const borders = 2
+const outerBordersWidth = 2
 
 /** Each border has a left end, what stands between two columns, and a right end. */
-const frames = {
+const borderChars = {
   ascii: { line: '-', bar: '|', top: '+++', middle: '+++', bottom: '+++' },
   unicode: { line: '─', bar: '│', top: '┌┬┐', middle: '├┼┤', bottom: '└┴┘' },
 }
 
 /** Draws a table whose rows are all known, in chunks of whole lines. */
-export function boxTexts(box: Box, look: Look): Iterable<string> {
+export function drawTable(table: TableText, appearance: TableAppearance): Iterable<string> {
   // cli-table3 cannot draw a table without columns.
-  const isSmall = box.rows.length <= libraryRowsMax && box.titles.length > 0
-  return isSmall ? [libraryBox(box, look)] : streamedBox(box, look)
+  const isSmall = table.rows.length <= maxLibraryRows && table.titles.length > 0
+  return isSmall ? [drawWithLibrary(table, appearance)] : drawStreaming(table, appearance)
 }
 
-export function libraryBox({ titles, rows, isLeft }: Box, look: Look): string {
+export function drawWithLibrary(
+  { titles, rows, isLeftAligned }: TableText,
+  appearance: TableAppearance,
+): string {
   const table = new CliTable3({
-    head: titles.map((title) => look.paint('door', title)),
+    head: titles.map((title) => appearance.paint('door', title)),
     colAligns: titles.map(() => 'center'),
-    chars: libraryChars(look.tableStyle),
+    chars: libraryChars(appearance.tableStyle),
     style: { head: [], border: [], compact: true },
   })
   for (const row of rows) {
     table.push(
-      row.map((cell, at) => ({
-        content: painted(cell, titles[at] ?? '', look),
-        hAlign: isLeft[at] ? 'left' : 'right',
+      row.map((cell, columnIndex) => ({
+        content: paintCell(cell, titles[columnIndex] ?? '', appearance),
+        hAlign: isLeftAligned[columnIndex] ? 'left' : 'right',
       })),
     )
   }
   const text = `${table.toString()}\n`
   // etcdctl's ASCII table has the line below the header even when no row follows.
-  const hasTwoLastLines = rows.length === 0 && look.tableStyle === 'ascii'
-  return hasTwoLastLines ? text + text.slice(0, text.indexOf('\n') + 1) : text
+  const needsExtraBorder = rows.length === 0 && appearance.tableStyle === 'ascii'
+  return needsExtraBorder ? text + text.slice(0, text.indexOf('\n') + 1) : text
 }
 
 function libraryChars(tableStyle: TableStyle): Record<CliTable3.CharName, string> {
-  const { line, bar, top, middle, bottom } = frames[tableStyle]
+  const { line, bar, top, middle, bottom } = borderChars[tableStyle]
   return {
     top: line,
     'top-left': top.charAt(0),
@@ -90,17 +93,20 @@ function libraryChars(tableStyle: TableStyle): Record<CliTable3.CharName, string
   }
 }
 
-export function* streamedBox({ titles, rows, isLeft }: Box, look: Look): Generator<string> {
-  const widths = titles.map((title, at) =>
-    rows.reduce((width, row) => Math.max(width, cellWidth(row[at] ?? '')), title.length),
+export function* drawStreaming(
+  { titles, rows, isLeftAligned }: TableText,
+  appearance: TableAppearance,
+): Generator<string> {
+  const widths = titles.map((title, columnIndex) =>
+    rows.reduce((width, row) => Math.max(width, cellWidth(row[columnIndex] ?? '')), title.length),
   )
-  const drawer = newBoxDrawer({ titles, widths, isLeft, widthOf: cellWidth }, look)
+  const drawer = newBoxDrawer({ titles, widths, isLeftAligned, widthOf: cellWidth }, appearance)
   yield drawer.header
   // Without rows the Unicode form goes from the header to the bottom; ASCII draws both lines.
-  if (rows.length > 0 || look.tableStyle === 'ascii') yield drawer.separator
-  for (let from = 0; from < rows.length; from += chunkRows) {
+  if (rows.length > 0 || appearance.tableStyle === 'ascii') yield drawer.separator
+  for (let start = 0; start < rows.length; start += rowsPerChunk) {
     yield rows
-      .slice(from, from + chunkRows)
+      .slice(start, start + rowsPerChunk)
       .map(drawer.row)
       .join('')
   }
@@ -113,10 +119,10 @@ function cellWidth(cell: string): number {
   // cli-table3 has its own version of string-width, and both drawers must measure alike.
   const table = new CliTable3({ style: { head: [], border: [] } })
   table.push([cell])
-  return table.width - borders - padding
+  return table.width - outerBordersWidth - cellPadding
 }
 
-interface Layout extends Pick<Box, 'titles' | 'isLeft'> {
+interface Layout extends Pick<TableText, 'titles' | 'isLeftAligned'> {
   /** No line of a cell may be wider than its column. */
   widths: readonly number[]
   widthOf(line: string): number
@@ -131,36 +137,47 @@ export interface BoxDrawer {
 }
 
 /** The streaming drawer: with fixed column widths, it draws each row without knowing the others. */
-export function newBoxDrawer({ titles, widths, isLeft, widthOf }: Layout, look: Look): BoxDrawer {
-  const { line, bar, top, middle, bottom } = frames[look.tableStyle]
-  const border = ([left, between, right]: string): string =>
-    `${left}${widths.map((width) => line.repeat(width + padding)).join(between)}${right}\n`
-  const joined = (cells: Row): string => `${bar} ${cells.join(` ${bar} `)} ${bar}\n`
-  const centered = titles.map((title, at) => {
-    const free = (widths[at] ?? 0) - title.length
-    const [before, after] = [Math.floor(free / 2), Math.ceil(free / 2)]
-    return ' '.repeat(before) + look.paint('door', title) + ' '.repeat(after)
+export function newBoxDrawer(
+  { titles, widths, isLeftAligned, widthOf }: Layout,
+  appearance: TableAppearance,
+): BoxDrawer {
+  const { line, bar, top, middle, bottom } = borderChars[appearance.tableStyle]
+  const border = ([left, junction, right]: string): string =>
+    `${left}${widths.map((width) => line.repeat(width + cellPadding)).join(junction)}${right}\n`
+  const joinCells = (cells: Row): string => `${bar} ${cells.join(` ${bar} `)} ${bar}\n`
+  const centeredTitles = titles.map((title, columnIndex) => {
+    const freeWidth = (widths[columnIndex] ?? 0) - title.length
+    const [before, after] = [Math.floor(freeWidth / 2), Math.ceil(freeWidth / 2)]
+    return ' '.repeat(before) + appearance.paint('door', title) + ' '.repeat(after)
   })
-  const aligned = (plain: string, shown: string, at: number): string => {
-    const space = ' '.repeat((widths[at] ?? 0) - widthOf(plain))
-    return isLeft[at] ? shown + space : space + shown
+  const alignCell = (plain: string, styled: string, columnIndex: number): string => {
+    const space = ' '.repeat((widths[columnIndex] ?? 0) - widthOf(plain))
+    return isLeftAligned[columnIndex] ? styled + space : space + styled
   }
   function row(cells: Row): string {
-    const shown = cells.map((cell, at) => painted(cell, titles[at] ?? '', look))
+    const styled = cells.map((cell, columnIndex) =>
+      paintCell(cell, titles[columnIndex] ?? '', appearance),
+    )
     if (!cells.some((cell) => cell.includes('\n'))) {
-      return joined(cells.map((cell, at) => aligned(cell, shown[at] ?? '', at)))
+      return joinCells(
+        cells.map((cell, columnIndex) => alignCell(cell, styled[columnIndex] ?? '', columnIndex)),
+      )
     }
-    const columns = cells.map((cell, at) => {
-      const shownLines = (shown[at] ?? '').split('\n')
-      return cell.split('\n').map((plain, index) => aligned(plain, shownLines[index] ?? '', at))
+    const columns = cells.map((cell, columnIndex) => {
+      const styledLines = (styled[columnIndex] ?? '').split('\n')
+      return cell
+        .split('\n')
+        .map((plain, lineIndex) => alignCell(plain, styledLines[lineIndex] ?? '', columnIndex))
     })
     const height = Math.max(...columns.map(({ length }) => length))
-    return Array.from({ length: height }, (_, index) =>
-      joined(columns.map((lines, at) => lines[index] ?? aligned('', '', at))),
+    return Array.from({ length: height }, (_, lineIndex) =>
+      joinCells(
+        columns.map((lines, columnIndex) => lines[lineIndex] ?? alignCell('', '', columnIndex)),
+      ),
     ).join('')
   }
   return {
-    header: border(top) + joined(centered),
+    header: border(top) + joinCells(centeredTitles),
     separator: border(middle),
     row,
     bottom: border(bottom),
@@ -168,13 +185,13 @@ export function newBoxDrawer({ titles, widths, isLeft, widthOf }: Layout, look: 
 }
 
 /** Colour for what a person looks for in a report: what is well, what is not. */
-export function painted(text: string, title: string, { paint }: Look): string {
+export function paintCell(text: string, title: string, { paint }: TableAppearance): string {
   if (paint === noPaint) return text
-  const ink = inks[`${title} ${text}`] ?? inks[title]
-  return ink === undefined ? text : paint(ink, text)
+  const style = cellStyles[`${title} ${text}`] ?? cellStyles[title]
+  return style === undefined ? text : paint(style, text)
 }
 
-const inks: Readonly<Record<string, Ink>> = {
+const cellStyles: Readonly<Record<string, TextStyle>> = {
   'HEALTH true': 'good',
   'HEALTH false': 'bad',
   'STATUS started': 'good',

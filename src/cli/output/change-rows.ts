@@ -4,22 +4,23 @@
 //     + app/new        ~ app/mode        - app/old
 //         +1               -live             -7
 //                          +test
-import type { ByteText } from './byte-text.js'
-import type { Column } from './column.js'
-import { type Paint, paintedLine } from './ink.js'
-import { shownStart } from './shown-text.js'
-import type { Decode } from './value.js'
-import type { ValueDiff, Versions } from './value-diff.js'
 
-export type Mark = '+' | '-' | '~'
+import { type Paint, paintDiffLine } from './colors.js'
+import type { Column } from './column.js'
+import { previewText } from './display-text.js'
+import type { OutputBuffer } from './output-buffer.js'
+import type { Decode } from './value.js'
+import type { ValueChange, ValueDiff } from './value-diff.js'
+
+export type ChangeMark = '+' | '-' | '~'
 
 /** `+`: the key is new, `-`: it is gone, `~`: it has another value. */
-export const markOf = ({ before, after }: Versions): Mark =>
+export const changeMark = ({ before, after }: ValueChange): ChangeMark =>
   before === undefined ? '+' : after === undefined ? '-' : '~'
 
-interface ChangeColumns {
+interface ChangeColumnOptions {
   /** What each mark is called in the column `change`. */
-  readonly names: Readonly<Record<Mark, string>>
+  readonly names: Readonly<Record<ChangeMark, string>>
   /** Whether there are columns for the values, too. */
   readonly hasValues: boolean
   readonly decode?: Decode | undefined
@@ -29,28 +30,30 @@ export function changeColumns({
   names,
   hasValues,
   decode,
-}: ChangeColumns): readonly Column<Versions>[] {
-  const keys: Column<Versions>[] = [
-    { name: 'change', isLeft: true, value: (versions) => names[markOf(versions)] },
-    { name: 'key', isLeft: true, value: ({ key }) => key },
+}: ChangeColumnOptions): readonly Column<ValueChange>[] {
+  const keyColumns: Column<ValueChange>[] = [
+    { name: 'change', isLeftAligned: true, value: (change) => names[changeMark(change)] },
+    { name: 'key', isLeftAligned: true, value: ({ key }) => key },
   ]
-  return hasValues ? [...keys, valueColumn('before', decode), valueColumn('after', decode)] : keys
+  return hasValues
+    ? [...keyColumns, valueColumn('before', decode), valueColumn('after', decode)]
+    : keyColumns
 }
 
 /** Of a value in a table. */
-const shownBytesMax = 60
+const maxPreviewBytes = 60
 
-const valueColumn = (name: 'before' | 'after', decode?: Decode): Column<Versions> => ({
+const valueColumn = (name: 'before' | 'after', decode?: Decode): Column<ValueChange> => ({
   name,
-  isLeft: true,
+  isLeftAligned: true,
   value: ({ key, [name]: value }) => value && (decode?.(value, key) ?? value),
-  cell: ({ [name]: value }) => value && shownStart(value, shownBytesMax),
+  cell: ({ [name]: value }) => value && previewText(value, maxPreviewBytes),
 })
 
 /** The row in the format simple. */
-export const writeChange =
+export const newChangeWriter =
   (diff: ValueDiff | undefined, paint: Paint) =>
-  (out: ByteText, versions: Versions): void => {
-    out.text(`${paintedLine(paint, markOf(versions))} `).line(versions.key)
-    for (const line of diff?.(versions) ?? []) out.text(`    ${paintedLine(paint, line)}\n`)
+  (out: OutputBuffer, change: ValueChange): void => {
+    out.text(`${paintDiffLine(paint, changeMark(change))} `).line(change.key)
+    for (const line of diff?.(change) ?? []) out.text(`    ${paintDiffLine(paint, line)}\n`)
   }

@@ -8,22 +8,23 @@ interface MarkedLine {
 }
 
 /** The time to find the shortest list grows with the square of the changes. */
-const editsMax = 2000
+const maxEdits = 2000
 
 /** A comma at the end is no difference: in JSON it comes and goes with the line below. */
-const comparator = (one: string, other: string): boolean =>
-  one === other || one.replace(/,$/, '') === other.replace(/,$/, '')
+const comparator = (left: string, right: string): boolean =>
+  left === right || left.replace(/,$/, '') === right.replace(/,$/, '')
 
-export function changedLines(before: string, after: string): readonly MarkedLine[] {
-  const [older, newer] = [linesOf(before), linesOf(after)]
-  const parts = diffArrays(older, newer, { comparator, maxEditLength: editsMax })
-  if (parts === undefined) return [...marked('-', older), ...marked('+', newer)]
-  return parts.flatMap(({ added, removed, value }) =>
-    marked(added === true ? '+' : removed === true ? '-' : ' ', value),
+export function diffLines(before: string, after: string): readonly MarkedLine[] {
+  const [oldLines, newLines] = [splitLines(before), splitLines(after)]
+  const changes = diffArrays(oldLines, newLines, { comparator, maxEditLength: maxEdits })
+  if (changes === undefined) return [...markLines('-', oldLines), ...markLines('+', newLines)]
+  return changes.flatMap(({ added, removed, value }) =>
+    markLines(added === true ? '+' : removed === true ? '-' : ' ', value),
   )
 }
 
-const linesOf = (text: string): string[] => (text === '' ? [] : text.replace(/\n$/, '').split('\n'))
+const splitLines = (text: string): string[] =>
+  text === '' ? [] : text.replace(/\n$/, '').split('\n')
 
-const marked = (mark: MarkedLine['mark'], lines: readonly string[]): MarkedLine[] =>
+const markLines = (mark: MarkedLine['mark'], lines: readonly string[]): MarkedLine[] =>
   lines.map((text) => ({ mark, text }))

@@ -4,18 +4,18 @@ import type { StatusResponse } from '../../protocol/etcd/gen/rpc.js'
 import type { Column } from './column.js'
 import { hexId, humanSize, notInUsePercent } from './numbers.js'
 import type { ResultOf } from './result.js'
-import { integer } from './value.js'
+import { parseInteger } from './value.js'
 
 type StatusRow = ResultOf<'endpointStatus'>['rows'][number]
 
 const memberId = ({ response }: StatusRow): string => response.header?.member_id ?? '0'
 
-function bytes(name: string, title: string, field: keyof StatusResponse & `dbSize${string}`) {
-  const value = ({ response }: StatusRow) => integer(response[field])
+function sizeColumn(name: string, title: string, field: keyof StatusResponse & `dbSize${string}`) {
+  const value = ({ response }: StatusRow) => parseInteger(response[field])
   return { name, title, value, cell: (row: StatusRow) => humanSize(row.response[field]) }
 }
 
-const notInUse = ({ response: { dbSizeInUse, dbSize } }: StatusRow): string =>
+const notInUseText = ({ response: { dbSizeInUse, dbSize } }: StatusRow): string =>
   notInUsePercent(dbSizeInUse, dbSize)
 
 export const statusColumns: readonly Column<StatusRow>[] = [
@@ -23,20 +23,20 @@ export const statusColumns: readonly Column<StatusRow>[] = [
   { name: 'id', value: (row) => hexId(memberId(row)) },
   { name: 'version', value: ({ response }) => response.version },
   { name: 'storageVersion', value: ({ response }) => response.storageVersion },
-  bytes('dbSize', 'DB SIZE', 'dbSize'),
-  bytes('dbSizeInUse', 'IN USE', 'dbSizeInUse'),
+  sizeColumn('dbSize', 'DB SIZE', 'dbSize'),
+  sizeColumn('dbSizeInUse', 'IN USE', 'dbSizeInUse'),
   {
     name: 'notInUsePercent',
     title: 'PERCENTAGE NOT IN USE',
-    value: (row) => Number.parseInt(notInUse(row), 10),
-    cell: (row) => notInUse(row),
+    value: (row) => Number.parseInt(notInUseText(row), 10),
+    cell: (row) => notInUseText(row),
   },
-  bytes('quota', 'QUOTA', 'dbSizeQuota'),
+  sizeColumn('quota', 'QUOTA', 'dbSizeQuota'),
   { name: 'isLeader', value: (row) => row.response.leader === memberId(row) },
   { name: 'isLearner', value: ({ response }) => response.isLearner },
-  { name: 'raftTerm', value: ({ response }) => integer(response.raftTerm) },
-  { name: 'raftIndex', value: ({ response }) => integer(response.raftIndex) },
-  { name: 'raftAppliedIndex', value: ({ response }) => integer(response.raftAppliedIndex) },
+  { name: 'raftTerm', value: ({ response }) => parseInteger(response.raftTerm) },
+  { name: 'raftIndex', value: ({ response }) => parseInteger(response.raftIndex) },
+  { name: 'raftAppliedIndex', value: ({ response }) => parseInteger(response.raftAppliedIndex) },
   { name: 'errors', value: ({ response }) => response.errors },
   {
     name: 'downgradeTargetVersion',
@@ -48,7 +48,7 @@ export const statusColumns: readonly Column<StatusRow>[] = [
 export const hashKvColumns: readonly Column<ResultOf<'endpointHashKv'>['rows'][number]>[] = [
   { name: 'endpoint', value: ({ endpoint }) => endpoint },
   { name: 'hash', value: ({ response }) => response.hash },
-  { name: 'hashRevision', value: ({ response }) => integer(response.hash_revision) },
+  { name: 'hashRevision', value: ({ response }) => parseInteger(response.hash_revision) },
 ]
 
 export const snapshotStatusColumns: readonly Column<ResultOf<'snapshotStatus'>['status']>[] = [

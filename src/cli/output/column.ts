@@ -2,7 +2,7 @@
 //
 // A column gives a typed value. Formats for programs (jsonl, yaml, csv) write the value; formats
 // for people (table, markdown) write the cell, where there is one: 20480 bytes are `20 kB` there.
-import { isList, jsonText, type Value } from './value.js'
+import { formatJson, isList, type Value } from './value.js'
 
 export interface Column<Row> {
   /** In camelCase: the field in jsonl and yaml, the header in csv, the word of --columns. */
@@ -10,7 +10,7 @@ export interface Column<Row> {
   /** The header in tables, where it is not the name in capitals: `MOD REVISION`. */
   readonly title?: string
   /** Aligned left in tables, as text is read best; the others stand right. */
-  readonly isLeft?: boolean
+  readonly isLeftAligned?: boolean
   /** Tables leave the column out when no row has a value for it. */
   readonly isOptional?: boolean
   value(row: Row): Value
@@ -18,33 +18,33 @@ export interface Column<Row> {
   cell?(row: Row): Value
 }
 
-export const titleOf = ({ name, title }: Pick<Column<never>, 'name' | 'title'>): string =>
+export const columnTitle = ({ name, title }: Pick<Column<never>, 'name' | 'title'>): string =>
   title ?? name.replace(/(?=[A-Z])/g, ' ').toUpperCase()
 
 /** How a format writes the parts of a cell. */
-export interface Show {
+export interface CellRenderer {
   /** A key or value. */
   bytes(bytes: Uint8Array): string
   text(text: string): string
 }
 
 /** The text of a cell, which may have several lines. */
-export const cellText = <Row>(column: Column<Row>, row: Row, show: Show): string =>
-  textOf(column.cell === undefined ? column.value(row) : column.cell(row), show)
+export const cellText = <Row>(column: Column<Row>, row: Row, renderer: CellRenderer): string =>
+  renderValue(column.cell === undefined ? column.value(row) : column.cell(row), renderer)
 
-export function textOf(value: Value, show: Show): string {
+export function renderValue(value: Value, renderer: CellRenderer): string {
   if (value === undefined) return ''
-  if (typeof value === 'string') return show.text(value)
-  if (value instanceof Uint8Array) return show.bytes(value)
+  if (typeof value === 'string') return renderer.text(value)
+  if (value instanceof Uint8Array) return renderer.bytes(value)
   if (isList(value)) {
     // Keys may hold commas, and there may be many.
     const separator = value.some((item) => item instanceof Uint8Array) ? '\n' : ', '
-    return value.map((item) => textOf(item, show)).join(separator)
+    return value.map((item) => renderValue(item, renderer)).join(separator)
   }
-  return typeof value === 'object' ? show.text(jsonText(value)) : String(value)
+  return typeof value === 'object' ? renderer.text(formatJson(value)) : String(value)
 }
 
-const show = { bytes: String, text: (text: string) => text }
+const renderer = { bytes: String, text: (text: string) => text }
 
-export const rowLine = <Row>(columns: readonly Column<Row>[], row: Row): string =>
-  `${columns.map((column) => cellText(column, row, show)).join(', ')}\n`
+export const formatRowLine = <Row>(columns: readonly Column<Row>[], row: Row): string =>
+  `${columns.map((column) => cellText(column, row, renderer)).join(', ')}\n`

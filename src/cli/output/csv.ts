@@ -10,70 +10,71 @@
 // A spreadsheet takes a text that begins like a formula for one, and runs it. An apostrophe in
 // front of it, by custom, says that it is text.
 import { isUtf8 } from 'node:buffer'
-import { bufferOf, quoted } from '../../protocol/etcd/quote.js'
-import type { ByteText } from './byte-text.js'
-import { type Column, type Show, textOf } from './column.js'
+import { bufferView, quoteGoString } from '../../protocol/etcd/quote.js'
+import { type CellRenderer, type Column, renderValue } from './column.js'
+import { hexText } from './display-text.js'
+import type { OutputBuffer } from './output-buffer.js'
 import type { FormatSettings, RowFormat } from './result.js'
-import { hexText } from './shown-text.js'
-import { isList, isPlain, type Value } from './value.js'
+import { isList, needsNoEscaping, type Value } from './value.js'
 
 export const newCsv = ({ hex }: FormatSettings): RowFormat => {
-  const show: Show = { bytes: hex ? hexText : exactBytes, text: exactText }
+  const renderer: CellRenderer = { bytes: hex ? hexText : renderBytes, text: renderText }
   return (columns) => {
-    let isBegun = false
-    const begin = (out: ByteText): void => {
-      if (!isBegun) out.ascii(`${columns.map(({ name }) => name).join(',')}\n`)
-      isBegun = true
+    let hasWrittenHeader = false
+    const writeHeader = (out: OutputBuffer): void => {
+      if (!hasWrittenHeader) out.ascii(`${columns.map(({ name }) => name).join(',')}\n`)
+      hasWrittenHeader = true
     }
     return {
       row(out, row) {
-        begin(out)
-        columns.forEach((column, at) => {
-          if (at > 0) out.ascii(',')
-          const value = cellOf(column, row)
+        writeHeader(out)
+        columns.forEach((column, index) => {
+          if (index > 0) out.ascii(',')
+          const value = csvValue(column, row)
           // Most keys and values are plain. To make strings of them would take twice the time.
-          const isCopied = !hex && value instanceof Uint8Array && isPlain(value)
-          if (isCopied && isWordStart(value[0])) out.ascii('"').bytes(value).ascii('"')
-          else out.text(field(value, show))
+          const canCopy = !hex && value instanceof Uint8Array && needsNoEscaping(value)
+          if (canCopy && isSafeFirstByte(value[0])) out.ascii('"').bytes(value).ascii('"')
+          else out.text(formatField(value, renderer))
         })
         out.ascii('\n')
       },
-      end: begin,
+      end: writeHeader,
     }
   }
 }
 
 /** The exact value. Only an object has no form here, so that its short text stands for it. */
-function cellOf<Row>(column: Column<Row>, row: Row): Value {
+function csvValue<Row>(column: Column<Row>, row: Row): Value {
   const value = column.value(row)
   const isObject = typeof value === 'object' && value !== null && !isList(value)
   if (!isObject || value instanceof Uint8Array || column.cell === undefined) return value
   return column.cell(row)
 }
 
-function field(value: Value, show: Show): string {
+function formatField(value: Value, renderer: CellRenderer): string {
   if (value === undefined || value === null) return ''
   if (typeof value !== 'object' && typeof value !== 'string') return String(value)
-  return `"${guarded(textOf(value, show)).replaceAll('"', '""')}"`
+  return `"${escapeFormula(renderValue(value, renderer)).replaceAll('"', '""')}"`
 }
 
 /** A letter, a digit or a slash, with which no formula begins. */
-const isWordStart = (byte = 0): boolean =>
+const isSafeFirstByte = (byte = 0): boolean =>
   (byte >= 0x2f && byte <= 0x39) || (byte >= 0x41 && byte <= 0x5a) || (byte >= 0x61 && byte <= 0x7a)
 
 /** Text may have any characters. Other controls than these three could only do harm. */
 // biome-ignore lint/suspicious/noControlCharactersInRegex: control characters are what is sought.
-const control = /[\0-\x08\x0b\x0c\x0e-\x1f\x7f-\x9f]/
+const controlPattern = /[\0-\x08\x0b\x0c\x0e-\x1f\x7f-\x9f]/
 
-const exactText = (text: string): string => (control.test(text) ? quoted(text) : text)
+const renderText = (text: string): string =>
+  controlPattern.test(text) ? quoteGoString(text) : text
 
-const exactBytes = (bytes: Uint8Array): string =>
-  isUtf8(bytes) ? exactText(bufferOf(bytes).toString()) : quoted(bytes)
+const renderBytes = (bytes: Uint8Array): string =>
+  isUtf8(bytes) ? renderText(bufferView(bytes).toString()) : quoteGoString(bytes)
 
 /**
  * Matches the start of a spreadsheet formula, including the full-width and small forms of its
  * signs, and also after whitespace, quotes and invisible characters.
  */
-const formula = /^(?:[\t\r]|[\s\p{Cf}"'`“”‘’]*[=+\-@＝＋－＠﹦﹢﹣﹫−])/u
+const formulaPattern = /^(?:[\t\r]|[\s\p{Cf}"'`“”‘’]*[=+\-@＝＋－＠﹦﹢﹣﹫−])/u
 
-const guarded = (text: string): string => (formula.test(text) ? `'${text}` : text)
+const escapeFormula = (text: string): string => (formulaPattern.test(text) ? `'${text}` : text)

@@ -2,32 +2,32 @@
 // bytes that are neither. Rows get the value itself; the format simple gets a text for a person.
 // Loaded only for that flag.
 
-import { decrypted, type EncryptionKeys, isEncrypted } from '../../data/kubernetes/encryption.js'
-import { type Json, jsonOf } from '../../data/kubernetes/json.js'
+import { decryptValue, type EncryptionKeys, isEncrypted } from '../../data/kubernetes/encryption.js'
+import { type Json, parseExactJson } from '../../data/kubernetes/json.js'
 import {
+  decodeKubernetesObject,
+  decodeKubernetesType,
   isKubernetesObject,
-  kubernetesObject,
-  kubernetesType,
 } from '../../data/kubernetes/object.js'
-import { bufferOf, isPrintable } from '../../protocol/etcd/quote.js'
+import { bufferView, isPrintable } from '../../protocol/etcd/quote.js'
 import type { Decode, Value } from './value.js'
-import { yamlText } from './yaml.js'
+import { formatYaml } from './yaml.js'
 
 /** What values hold, for commands with --decode. */
-export interface Decoding {
+export interface ValueDecoder {
   /** An object or a text; undefined: it says nothing but its bytes. */
   readonly decode: Decode
   /** The same as text in lines, the last one ended; `onUnread`: only its bytes are there. */
-  readonly text: (value: Uint8Array, key: Uint8Array, onUnread?: () => void) => string
+  readonly text: (value: Uint8Array, key: Uint8Array, onUnreadable?: () => void) => string
 }
 
 /** `keys`: of an API server, for values that it has encrypted. */
-export function decodingWith(keys: EncryptionKeys): Decoding {
+export function newValueDecoder(keys: EncryptionKeys): ValueDecoder {
   /** A text says why the value cannot be read. */
-  const opened = (value: Uint8Array, key: Uint8Array): Uint8Array | string => {
+  const tryDecrypt = (value: Uint8Array, key: Uint8Array): Uint8Array | string => {
     if (keys.length === 0 || !isEncrypted(value)) return value
     try {
-      return decrypted(bufferOf(value), bufferOf(key), keys)
+      return decryptValue(bufferView(value), bufferView(key), keys)
     } catch (error) {
       if (error instanceof RangeError) return error.message
       throw error
@@ -35,36 +35,40 @@ export function decodingWith(keys: EncryptionKeys): Decoding {
   }
   return {
     decode(value, key) {
-      const found = opened(value, key)
-      return typeof found === 'string' ? found : decodedValue(found)
+      const plaintextOrError = tryDecrypt(value, key)
+      return typeof plaintextOrError === 'string' ? plaintextOrError : decodeValue(plaintextOrError)
     },
-    text(value, key, onUnread) {
-      const found = opened(value, key)
-      if (typeof found !== 'string') return decodedText(found, onUnread)
-      onUnread?.()
-      return `${found}\n`
+    text(value, key, onUnreadable) {
+      const plaintextOrError = tryDecrypt(value, key)
+      if (typeof plaintextOrError !== 'string')
+        return renderDecodedValue(plaintextOrError, onUnreadable)
+      onUnreadable?.()
+      return `${plaintextOrError}\n`
     },
   }
 }
 
 /** Undefined: it says nothing but its bytes. */
-export const decodedValue = (bytes: Uint8Array): Value => objectIn(bytes) ?? noteOn(bytes)
+export const decodeValue = (bytes: Uint8Array): Value =>
+  parseObject(bytes) ?? describeUnreadable(bytes)
 
 /**
  * The same in lines, the last one ended. Objects of Kubernetes look as kubectl prints them.
  * `onUnread` is told of a value that is encrypted or damaged.
  */
-export function decodedText(bytes: Uint8Array, onUnread?: () => void): string {
-  const object = objectIn(bytes)
+export function renderDecodedValue(bytes: Uint8Array, onUnreadable?: () => void): string {
+  const object = parseObject(bytes)
   if (object !== undefined) {
-    return isKubernetesObject(bytes) ? yamlText(withoutManagers(object)) : `${indented(object)}\n`
+    return isKubernetesObject(bytes)
+      ? formatYaml(withoutManagedFields(object))
+      : `${formatIndentedJson(object)}\n`
   }
-  const note = noteOn(bytes)
-  if (note !== undefined) {
-    onUnread?.()
-    return `${note}\n`
+  const description = describeUnreadable(bytes)
+  if (description !== undefined) {
+    onUnreadable?.()
+    return `${description}\n`
   }
-  const text = bufferOf(bytes).toString()
+  const text = bufferView(bytes).toString()
   return isText(bytes) ? `${text}${text.endsWith('\n') ? '' : '\n'}` : hexDump(bytes)
 }
 
@@ -75,12 +79,12 @@ export function decodedText(bytes: Uint8Array, onUnread?: () => void): string {
 export function kubernetesTypeOf(bytes: Uint8Array): string | undefined {
   if (isEncrypted(bytes)) return 'encrypted'
   if (!isKubernetesObject(bytes)) return undefined
-  const { apiVersion, kind } = kubernetesType(bytes)
+  const { apiVersion, kind } = decodeKubernetesType(bytes)
   return `${apiVersion} ${kind}`
 }
 
 /** Who set which field takes half of most objects, so kubectl does not show it either. */
-function withoutManagers(object: Json): Json {
+function withoutManagedFields(object: Json): Json {
   if (!isObject(object) || !isObject(object.metadata)) return object
   const { managedFields: _, ...metadata } = object.metadata
   return { ...object, metadata }
@@ -89,33 +93,33 @@ function withoutManagers(object: Json): Json {
 const isObject = (value: Json | undefined): value is { readonly [name: string]: Json } =>
   typeof value === 'object' && value !== null && !Array.isArray(value)
 
-function objectIn(bytes: Uint8Array): Json | undefined {
+function parseObject(bytes: Uint8Array): Json | undefined {
   try {
-    if (isKubernetesObject(bytes)) return kubernetesObject(bytes).object
+    if (isKubernetesObject(bytes)) return decodeKubernetesObject(bytes).object
   } catch (error) {
     if (error instanceof RangeError) return undefined
     throw error
   }
   // A lone number or word is a text to most people, so only these count as JSON.
-  const first = bytes.find((byte) => byte > 0x20)
-  const isOpened = first === 0x7b || first === 0x5b
-  return isOpened ? jsonOf(bufferOf(bytes).toString()) : undefined
+  const firstByte = bytes.find((byte) => byte > 0x20)
+  const startsWithBracket = firstByte === 0x7b || firstByte === 0x5b
+  return startsWithBracket ? parseExactJson(bufferView(bytes).toString()) : undefined
 }
 
-const encryptedMark = 'k8s:enc:'
+const encryptedPrefix = 'k8s:enc:'
 
 /** What is known of a value that cannot be shown. */
-function noteOn(bytes: Uint8Array): string | undefined {
-  const buffer = bufferOf(bytes)
+function describeUnreadable(bytes: Uint8Array): string | undefined {
+  const buffer = bufferView(bytes)
   if (isEncrypted(bytes)) {
     // k8s:enc:PROVIDER:VERSION:KEY:
-    const head = buffer.toString('latin1', encryptedMark.length, encryptedMark.length + 300)
-    const [provider = '', version = '', key = ''] = head.split(':')
+    const header = buffer.toString('latin1', encryptedPrefix.length, encryptedPrefix.length + 300)
+    const [provider = '', version = '', key = ''] = header.split(':')
     return `encrypted by Kubernetes: provider ${provider} ${version}, key ${key}`
   }
   if (!isKubernetesObject(bytes)) return undefined
   try {
-    kubernetesObject(bytes)
+    decodeKubernetesObject(bytes)
     return undefined
   } catch (error) {
     if (error instanceof RangeError) return `a damaged object of Kubernetes: ${error.message}`
@@ -125,27 +129,29 @@ function noteOn(bytes: Uint8Array): string | undefined {
 
 /** Printable but for line feeds and tabs. */
 const isText = (bytes: Uint8Array): boolean =>
-  isPrintable(bytes.some(isSpacing) ? bytes.filter((byte) => !isSpacing(byte)) : bytes)
+  isPrintable(
+    bytes.some(isTabOrLineBreak) ? bytes.filter((byte) => !isTabOrLineBreak(byte)) : bytes,
+  )
 
-const isSpacing = (byte: number): boolean => byte === 0x0a || byte === 0x09 || byte === 0x0d
+const isTabOrLineBreak = (byte: number): boolean => byte === 0x0a || byte === 0x09 || byte === 0x0d
 
 /** JSON on several lines. JSON.stringify cannot write a bigint. */
-function indented(value: Json, indent = ''): string {
+function formatIndentedJson(value: Json, indent = ''): string {
   if (typeof value === 'bigint') return String(value)
   if (typeof value !== 'object' || value === null) return JSON.stringify(value)
-  const deeper = `${indent}  `
+  const childIndent = `${indent}  `
   const isList = Array.isArray(value)
   const items = isList
-    ? value.map((item: Json) => indented(item, deeper))
+    ? value.map((item: Json) => formatIndentedJson(item, childIndent))
     : Object.entries(value).map(
-        ([name, one]) => `${JSON.stringify(name)}: ${indented(one, deeper)}`,
+        ([name, child]) => `${JSON.stringify(name)}: ${formatIndentedJson(child, childIndent)}`,
       )
   const [open, close] = isList ? '[]' : '{}'
   if (items.length === 0) return `${open}${close}`
-  return `${open}\n${items.map((item) => deeper + item).join(',\n')}\n${indent}${close}`
+  return `${open}\n${items.map((item) => childIndent + item).join(',\n')}\n${indent}${close}`
 }
 
-const lineBytes = 16
+const hexDumpLineBytes = 16
 
 /**
  * As `hexdump -C` prints it:
@@ -154,39 +160,47 @@ const lineBytes = 16
  */
 function hexDump(bytes: Uint8Array): string {
   const lines: string[] = []
-  for (let at = 0; at < bytes.length; at += lineBytes) {
-    const line = bufferOf(bytes.subarray(at, at + lineBytes))
-    const pairs = line
+  for (let offset = 0; offset < bytes.length; offset += hexDumpLineBytes) {
+    const line = bufferView(bytes.subarray(offset, offset + hexDumpLineBytes))
+    const hexPairs = line
       .toString('hex')
       .replace(/../g, '$& ')
-      .padEnd(lineBytes * 3)
-    const hex = `${pairs.slice(0, 24)} ${pairs.slice(24)}`
+      .padEnd(hexDumpLineBytes * 3)
+    const hex = `${hexPairs.slice(0, 24)} ${hexPairs.slice(24)}`
     const text = line.toString('latin1').replace(/[^\x20-\x7e]/g, '.')
-    lines.push(`${at.toString(16).padStart(8, '0')}  ${hex} |${text}|\n`)
+    lines.push(`${offset.toString(16).padStart(8, '0')}  ${hex} |${text}|\n`)
   }
   return lines.join('')
 }
 
 /** Undefined: the value is no stored object of Kubernetes. */
-export function kubectlLine({ key, value }: { key: Buffer; value: Buffer }): string | undefined {
-  const isMarked = value.toString('latin1', 0, 4) === 'k8s:' || value.indexOf('k8s\0') === 0
-  const decoded = decodedValue(value)
-  const kind = fieldOf(decoded, 'kind')
-  const metadata = fieldOf(decoded, 'metadata')
-  const [name, uid] = [fieldOf(metadata, 'name'), fieldOf(metadata, 'uid')]
+export function kubectlEditHint({
+  key,
+  value,
+}: {
+  key: Buffer
+  value: Buffer
+}): string | undefined {
+  const hasKubernetesPrefix =
+    value.toString('latin1', 0, 4) === 'k8s:' || value.indexOf('k8s\0') === 0
+  const decoded = decodeValue(value)
+  const kind = getField(decoded, 'kind')
+  const metadata = getField(decoded, 'metadata')
+  const [name, uid] = [getField(metadata, 'name'), getField(metadata, 'uid')]
   if (typeof kind !== 'string' || typeof name !== 'string') {
-    return isMarked ? 'use `kubectl edit`' : undefined
+    return hasKubernetesPrefix ? 'use `kubectl edit`' : undefined
   }
   // Custom resources are stored as JSON. Only the API server gives a uid, and a key with the name.
-  if (!isMarked && (typeof uid !== 'string' || !key.toString().endsWith(`/${name}`))) {
+  if (!hasKubernetesPrefix && (typeof uid !== 'string' || !key.toString().endsWith(`/${name}`))) {
     return undefined
   }
-  const namespace = fieldOf(metadata, 'namespace')
-  const where = typeof namespace === 'string' && namespace !== '' ? ` --namespace ${namespace}` : ''
-  return `use \`kubectl edit ${kind.toLowerCase()} ${name}${where}\``
+  const namespace = getField(metadata, 'namespace')
+  const namespaceFlag =
+    typeof namespace === 'string' && namespace !== '' ? ` --namespace ${namespace}` : ''
+  return `use \`kubectl edit ${kind.toLowerCase()} ${name}${namespaceFlag}\``
 }
 
-const fieldOf = (value: Value, name: string): Value =>
+const getField = (value: Value, name: string): Value =>
   typeof value === 'object' && value !== null && Object.hasOwn(value, name)
     ? (value as { readonly [name: string]: Value })[name]
     : undefined

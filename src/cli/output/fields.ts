@@ -3,7 +3,7 @@
 // Texts are quoted as Go quotes them, so that any bytes fit on a line. Some names repeat and some
 // values stay bare (durations, errors, names of enums); scripts know them that way. With --hex
 // ids are hexadecimal: those in the header and of members without padding, leases in full width.
-import { durationText } from '../../protocol/etcd/duration.js'
+import { formatGoDuration } from '../../protocol/etcd/duration.js'
 import { KeyValue } from '../../protocol/etcd/gen/kv.js'
 import type {
   DeleteRangeResponse,
@@ -12,12 +12,22 @@ import type {
   ResponseHeader,
   TxnResponse,
 } from '../../protocol/etcd/gen/rpc.js'
-import { quoted } from '../../protocol/etcd/quote.js'
-import { noRange, together, withoutPairs } from '../../protocol/etcd/range-rest.js'
-import { type FieldSpan, fieldAt, rangeTag } from '../../protocol/etcd/wire.js'
-import { alarmName, eventName, permissionName, progressLine, userDetail } from './answer-parts.js'
-import { ByteText } from './byte-text.js'
+import { quoteGoString } from '../../protocol/etcd/quote.js'
+import {
+  emptyRangeResponse,
+  mergeRangeMetadata,
+  summarizeRange,
+} from '../../protocol/etcd/range-summary.js'
+import { type FieldSpan, locateField, rangeTag } from '../../protocol/etcd/wire.js'
 import { hexId, zeroPaddedId } from './numbers.js'
+import { OutputBuffer } from './output-buffer.js'
+import {
+  alarmName,
+  eventName,
+  formatUserDetail,
+  permissionName,
+  progressLine,
+} from './response-text.js'
 import {
   type Format,
   type RangePrinter,
@@ -28,227 +38,246 @@ import {
 } from './result.js'
 
 export function newFields({ hex }: { hex: boolean }): Format {
-  const ids: Ids = hex
+  const ids: IdFormatters = hex
     ? { member: hexId, lease: zeroPaddedId }
     : { member: (id) => id, lease: (id) => id }
   const print: Format['print'] = (result) => {
-    if (result.kind === 'userDetail') return userDetail(result, print)
+    if (result.kind === 'userDetail') return formatUserDetail(result, print)
     // The kind picked the entry, so the entry fits the result; the compiler cannot follow that.
-    const text = lines[result.kind] as ((result: Result, ids: Ids) => string) | undefined
-    if (text === undefined) throw UnsupportedFormatError.combination('fields')
-    return { stdout: text(result, ids) }
+    const formatResult = formatters[result.kind] as
+      | ((result: Result, ids: IdFormatters) => string)
+      | undefined
+    if (formatResult === undefined) throw UnsupportedFormatError.unsupportedResult('fields')
+    return { stdout: formatResult(result, ids) }
   }
-  return { print, range: () => rangePrinter(ids) }
+  return { print, range: () => newRangePrinter(ids) }
 }
 
-interface Ids {
+interface IdFormatters {
   member(id: string): string
   lease(id: string): string
 }
 
 /** undefined: there is no such form of the result. */
-const lines: { [K in ResultKind]?: (result: ResultOf<K>, ids: Ids) => string } = {
-  put: ({ response }, ids) => put(response, ids),
-  get: ({ response }, ids) => range(response, ids),
-  del: ({ response }, ids) => deleteRange(response, ids),
-  txn: ({ response }, ids) => txn(response, ids),
+const formatters: { [K in ResultKind]?: (result: ResultOf<K>, ids: IdFormatters) => string } = {
+  put: ({ response }, ids) => formatPut(response, ids),
+  get: ({ response }, ids) => formatRange(response, ids),
+  del: ({ response }, ids) => formatDeleteRange(response, ids),
+  txn: ({ response }, ids) => formatTxn(response, ids),
   watch: ({ response }, ids) =>
     progressLine(response) +
-    header(response, ids) +
-    joined(
+    formatHeader(response, ids) +
+    formatEach(
       response.events,
       ({ type, kv, prev_kv: previous }) =>
-        bare('Type', eventName(type)) +
-        (previous ? keyValue(previous, 'Prev', ids) : '') +
-        (kv ? keyValue(kv, '', ids) : ''),
+        unquotedField('Type', eventName(type)) +
+        (previous ? formatKeyValue(previous, 'Prev', ids) : '') +
+        (kv ? formatKeyValue(kv, '', ids) : ''),
     ),
   leaseGrant: ({ response }, ids) =>
-    header(response, ids) + bare('ID', ids.lease(response.ID)) + bare('TTL', response.TTL),
-  leaseRevoke: ({ response }, ids) => header(response, ids),
+    formatHeader(response, ids) +
+    unquotedField('ID', ids.lease(response.ID)) +
+    unquotedField('TTL', response.TTL),
+  leaseRevoke: ({ response }, ids) => formatHeader(response, ids),
   leaseKeepAlive: ({ response }, ids) =>
-    header(response, ids) + bare('ID', ids.lease(response.ID)) + bare('TTL', response.TTL),
+    formatHeader(response, ids) +
+    unquotedField('ID', ids.lease(response.ID)) +
+    unquotedField('TTL', response.TTL),
   leaseKeepAliveEnd: () => '',
   leaseTimeToLive: ({ response }, ids) =>
-    header(response, ids) +
-    bare('ID', ids.lease(response.ID)) +
-    bare('TTL', response.TTL) +
-    bare('GrantedTTL', response.grantedTTL) +
-    joined(response.keys, (key) => text('Key', key)),
+    formatHeader(response, ids) +
+    unquotedField('ID', ids.lease(response.ID)) +
+    unquotedField('TTL', response.TTL) +
+    unquotedField('GrantedTTL', response.grantedTTL) +
+    formatEach(response.keys, (key) => quotedField('Key', key)),
   leaseList: ({ response }, ids) =>
-    header(response, ids) + joined(response.leases, ({ ID }) => bare('ID', ids.lease(ID))),
+    formatHeader(response, ids) +
+    formatEach(response.leases, ({ ID }) => unquotedField('ID', ids.lease(ID))),
   memberList: ({ response }, ids) =>
-    header(response, ids) +
-    joined(
+    formatHeader(response, ids) +
+    formatEach(
       response.members,
       (member) =>
-        bare('ID', ids.member(member.ID)) +
-        text('Name', member.name) +
-        joined(member.peerURLs, (url) => text('PeerURL', url)) +
-        joined(member.clientURLs, (url) => text('ClientURL', url)) +
-        `${bare('IsLearner', member.isLearner)}\n`,
+        unquotedField('ID', ids.member(member.ID)) +
+        quotedField('Name', member.name) +
+        formatEach(member.peerURLs, (url) => quotedField('PeerURL', url)) +
+        formatEach(member.clientURLs, (url) => quotedField('ClientURL', url)) +
+        `${unquotedField('IsLearner', member.isLearner)}\n`,
     ),
   endpointHealth: ({ rows }) =>
-    joined(
+    formatEach(
       rows,
       ({ endpoint, health, tookNs, error }) =>
-        text('Endpoint', endpoint) +
-        bare('Health', health) +
-        bare('Took', tookNs === undefined ? '' : durationText(tookNs)) +
-        `${bare('Error', error)}\n`,
+        quotedField('Endpoint', endpoint) +
+        unquotedField('Health', health) +
+        unquotedField('Took', tookNs === undefined ? '' : formatGoDuration(tookNs)) +
+        `${unquotedField('Error', error)}\n`,
     ),
-  endpointStatus: (result, ids) => endpointStatus(result, ids),
+  endpointStatus: (result, ids) => formatEndpointStatus(result, ids),
   endpointHashKv: ({ rows }, ids) =>
-    joined(
+    formatEach(
       rows,
       ({ endpoint, response }) =>
-        header(response, ids) +
-        text('Endpoint', endpoint) +
-        bare('Hash', response.hash) +
-        `${bare('HashRevision', response.hash_revision)}\n`,
+        formatHeader(response, ids) +
+        quotedField('Endpoint', endpoint) +
+        unquotedField('Hash', response.hash) +
+        `${unquotedField('HashRevision', response.hash_revision)}\n`,
     ),
   alarm: ({ response }, ids) =>
-    header(response, ids) +
-    joined(
+    formatHeader(response, ids) +
+    formatEach(
       response.alarms,
       ({ memberID, alarm }) =>
-        `${bare('MemberID', ids.member(memberID))}${bare('AlarmType', alarmName(alarm))}\n`,
+        `${unquotedField('MemberID', ids.member(memberID))}${unquotedField('AlarmType', alarmName(alarm))}\n`,
     ),
-  roleAdd: ({ response }, ids) => header(response, ids),
-  roleDelete: ({ response }, ids) => header(response, ids),
+  roleAdd: ({ response }, ids) => formatHeader(response, ids),
+  roleDelete: ({ response }, ids) => formatHeader(response, ids),
   roleGet: ({ response }, ids) =>
-    header(response, ids) +
-    joined(
+    formatHeader(response, ids) +
+    formatEach(
       response.perm,
       ({ permType, key, range_end: rangeEnd }) =>
         // The second space is etcdctl's.
-        bare('PermType', ` ${permissionName(permType)}`) +
-        text('Key', key) +
-        text('RangeEnd', rangeEnd),
+        unquotedField('PermType', ` ${permissionName(permType)}`) +
+        quotedField('Key', key) +
+        quotedField('RangeEnd', rangeEnd),
     ),
   roleList: ({ response }, ids) =>
-    `${header(response, ids)}"Roles" :${joined(response.roles, (role) => ` ${quoted(role)}`)}\n`,
-  roleGrantPermission: ({ response }, ids) => header(response, ids),
-  roleRevokePermission: ({ response }, ids) => header(response, ids),
-  userAdd: ({ response }, ids) => header(response, ids),
-  userDelete: ({ response }, ids) => header(response, ids),
-  userPasswd: ({ response }, ids) => header(response, ids),
-  userGrantRole: ({ response }, ids) => header(response, ids),
-  userRevokeRole: ({ response }, ids) => header(response, ids),
+    `${formatHeader(response, ids)}"Roles" :${formatEach(response.roles, (role) => ` ${quoteGoString(role)}`)}\n`,
+  roleGrantPermission: ({ response }, ids) => formatHeader(response, ids),
+  roleRevokePermission: ({ response }, ids) => formatHeader(response, ids),
+  userAdd: ({ response }, ids) => formatHeader(response, ids),
+  userDelete: ({ response }, ids) => formatHeader(response, ids),
+  userPasswd: ({ response }, ids) => formatHeader(response, ids),
+  userGrantRole: ({ response }, ids) => formatHeader(response, ids),
+  userRevokeRole: ({ response }, ids) => formatHeader(response, ids),
   snapshotStatus: ({ status: { hash, revision, totalKey, totalSize, version } }) =>
-    bare('Hash', hash) +
-    bare('Revision', revision) +
-    bare('Keys', totalKey) +
-    bare('Size', totalSize) +
-    bare('Version', version),
+    unquotedField('Hash', hash) +
+    unquotedField('Revision', revision) +
+    unquotedField('Keys', totalKey) +
+    unquotedField('Size', totalSize) +
+    unquotedField('Version', version),
   snapshotHashKv: ({ hash: { hash, hashRevision, compactRevision } }) =>
-    bare('Hash', hash) +
-    bare('Hash revision', hashRevision) +
-    bare('Compact revision', compactRevision),
+    unquotedField('Hash', hash) +
+    unquotedField('Hash revision', hashRevision) +
+    unquotedField('Compact revision', compactRevision),
   snapshotVerify: ({ report: { digest, findings, findingCount } }) =>
-    bare('Digest', digest) +
-    bare('Findings', findingCount) +
-    joined(findings, ({ offset, what }) => bare('Offset', offset) + text('What', what)),
+    unquotedField('Digest', digest) +
+    unquotedField('Findings', findingCount) +
+    formatEach(
+      findings,
+      ({ offset, what }) => unquotedField('Offset', offset) + quotedField('What', what),
+    ),
 }
 
-const bare = (name: string, value: string | number | boolean | undefined): string =>
+const unquotedField = (name: string, value: string | number | boolean | undefined): string =>
   `"${name}" : ${value}\n`
 
-const text = (name: string, value: string | Buffer): string => `"${name}" : ${quoted(value)}\n`
+const quotedField = (name: string, value: string | Buffer): string =>
+  `"${name}" : ${quoteGoString(value)}\n`
 
-const joined = <T>(items: readonly T[], line: (item: T) => string): string =>
-  items.map(line).join('')
+const formatEach = <T>(items: readonly T[], formatItem: (item: T) => string): string =>
+  items.map(formatItem).join('')
 
-const absent: ResponseHeader = { cluster_id: '0', member_id: '0', revision: '0', raft_term: '0' }
+const emptyHeader: ResponseHeader = {
+  cluster_id: '0',
+  member_id: '0',
+  revision: '0',
+  raft_term: '0',
+}
 
-function header(response: { header: ResponseHeader | undefined }, ids: Ids): string {
-  const { cluster_id, member_id, revision, raft_term } = response.header ?? absent
+function formatHeader(response: { header: ResponseHeader | undefined }, ids: IdFormatters): string {
+  const { cluster_id, member_id, revision, raft_term } = response.header ?? emptyHeader
   return (
-    bare('ClusterID', ids.member(cluster_id)) +
-    bare('MemberID', ids.member(member_id)) +
-    (revision === '0' || revision.startsWith('-') ? '' : bare('Revision', revision)) +
-    bare('RaftTerm', raft_term)
+    unquotedField('ClusterID', ids.member(cluster_id)) +
+    unquotedField('MemberID', ids.member(member_id)) +
+    (revision === '0' || revision.startsWith('-') ? '' : unquotedField('Revision', revision)) +
+    unquotedField('RaftTerm', raft_term)
   )
 }
 
-const keyValue = (kv: KeyValue, prefix: 'Prev' | '', ids: Ids): string =>
-  text(`${prefix}Key`, kv.key) +
-  bare(`${prefix}CreateRevision`, kv.create_revision) +
-  bare(`${prefix}ModRevision`, kv.mod_revision) +
-  bare(`${prefix}Version`, kv.version) +
-  text(`${prefix}Value`, kv.value) +
-  bare(`${prefix}Lease`, ids.lease(kv.lease))
+const formatKeyValue = (kv: KeyValue, prefix: 'Prev' | '', ids: IdFormatters): string =>
+  quotedField(`${prefix}Key`, kv.key) +
+  unquotedField(`${prefix}CreateRevision`, kv.create_revision) +
+  unquotedField(`${prefix}ModRevision`, kv.mod_revision) +
+  unquotedField(`${prefix}Version`, kv.version) +
+  quotedField(`${prefix}Value`, kv.value) +
+  unquotedField(`${prefix}Lease`, ids.lease(kv.lease))
 
-const put = (response: PutResponse, ids: Ids): string =>
-  header(response, ids) + (response.prev_kv ? keyValue(response.prev_kv, 'Prev', ids) : '')
+const formatPut = (response: PutResponse, ids: IdFormatters): string =>
+  formatHeader(response, ids) +
+  (response.prev_kv ? formatKeyValue(response.prev_kv, 'Prev', ids) : '')
 
-const range = (response: RangeResponse, ids: Ids): string =>
-  header(response, ids) + joined(response.kvs, (kv) => keyValue(kv, '', ids)) + rangeEnd(response)
+const formatRange = (response: RangeResponse, ids: IdFormatters): string =>
+  formatHeader(response, ids) +
+  formatEach(response.kvs, (kv) => formatKeyValue(kv, '', ids)) +
+  rangeEnd(response)
 
 const rangeEnd = ({ more, count }: RangeResponse): string =>
-  bare('More', more) + bare('Count', count)
+  unquotedField('More', more) + unquotedField('Count', count)
 
-const deleteRange = (response: DeleteRangeResponse, ids: Ids): string =>
-  header(response, ids) +
-  bare('Deleted', response.deleted) +
-  joined(response.prev_kvs, (kv) => keyValue(kv, 'Prev', ids))
+const formatDeleteRange = (response: DeleteRangeResponse, ids: IdFormatters): string =>
+  formatHeader(response, ids) +
+  unquotedField('Deleted', response.deleted) +
+  formatEach(response.prev_kvs, (kv) => formatKeyValue(kv, 'Prev', ids))
 
-const txn = (response: TxnResponse, ids: Ids): string =>
-  header(response, ids) +
-  bare('Succeeded', response.succeeded) +
-  joined(
+const formatTxn = (response: TxnResponse, ids: IdFormatters): string =>
+  formatHeader(response, ids) +
+  unquotedField('Succeeded', response.succeeded) +
+  formatEach(
     response.responses,
     ({ response_range, response_put, response_delete_range, response_txn }) =>
-      (response_range ? range(response_range, ids) : '') +
-      (response_put ? put(response_put, ids) : '') +
-      (response_delete_range ? deleteRange(response_delete_range, ids) : '') +
-      (response_txn ? txn(response_txn, ids) : ''),
+      (response_range ? formatRange(response_range, ids) : '') +
+      (response_put ? formatPut(response_put, ids) : '') +
+      (response_delete_range ? formatDeleteRange(response_delete_range, ids) : '') +
+      (response_txn ? formatTxn(response_txn, ids) : ''),
   )
 
-const endpointStatus = ({ rows }: ResultOf<'endpointStatus'>, ids: Ids): string =>
-  joined(
+const formatEndpointStatus = ({ rows }: ResultOf<'endpointStatus'>, ids: IdFormatters): string =>
+  formatEach(
     rows,
     ({ endpoint, response: status }) =>
-      header(status, ids) +
-      text('Version', status.version) +
-      text('StorageVersion', status.storageVersion) +
-      bare('DBSize', status.dbSize) +
-      bare('DBSizeInUse', status.dbSizeInUse) +
-      bare('DBSizeQuota', status.dbSizeQuota) +
-      bare('Leader', status.leader) +
-      bare('IsLearner', status.isLearner) +
-      bare('RaftIndex', status.raftIndex) +
-      bare('RaftAppliedIndex', status.raftAppliedIndex) +
-      bare('Errors', `[${status.errors.join(' ')}]`) +
-      text('Endpoint', endpoint) +
-      text('DowngradeTargetVersion', status.downgradeInfo?.targetVersion ?? '') +
-      `${bare('DowngradeEnabled', status.downgradeInfo?.enabled ?? false)}\n`,
+      formatHeader(status, ids) +
+      quotedField('Version', status.version) +
+      quotedField('StorageVersion', status.storageVersion) +
+      unquotedField('DBSize', status.dbSize) +
+      unquotedField('DBSizeInUse', status.dbSizeInUse) +
+      unquotedField('DBSizeQuota', status.dbSizeQuota) +
+      unquotedField('Leader', status.leader) +
+      unquotedField('IsLearner', status.isLearner) +
+      unquotedField('RaftIndex', status.raftIndex) +
+      unquotedField('RaftAppliedIndex', status.raftAppliedIndex) +
+      unquotedField('Errors', `[${status.errors.join(' ')}]`) +
+      quotedField('Endpoint', endpoint) +
+      quotedField('DowngradeTargetVersion', status.downgradeInfo?.targetVersion ?? '') +
+      `${unquotedField('DowngradeEnabled', status.downgradeInfo?.enabled ?? false)}\n`,
   )
 
 /** Large enough that the cost of a write vanishes, small enough to stay in the cache. */
-const pieceBytes = 256 * 1024
+const chunkBytes = 256 * 1024
 
 /**
  * A pair is decoded, its lines are made, and it is forgotten: of many pairs never more than a piece
  * of text stands in memory beside the message. All at once, 300,000 took 2.7 GB.
  */
-function rangePrinter(ids: Ids): RangePrinter {
-  const out = new ByteText({ hex: false })
-  let known: RangeResponse | undefined
+function newRangePrinter(ids: IdFormatters): RangePrinter {
+  const out = new OutputBuffer({ hex: false })
+  let summary: RangeResponse | undefined
   return {
     *add(message) {
-      const { rest } = withoutPairs(message)
-      if (known === undefined) out.text(header(rest, ids))
-      known = together(known ?? noRange, rest)
+      const { metadata } = summarizeRange(message)
+      if (summary === undefined) out.text(formatHeader(metadata, ids))
+      summary = mergeRangeMetadata(summary ?? emptyRangeResponse, metadata)
       const field: FieldSpan = { tag: 0, from: 0, to: 0 }
-      for (let at = 0; at < message.length; at = field.to) {
-        fieldAt(message, at, message.length, field)
+      for (let offset = 0; offset < message.length; offset = field.to) {
+        locateField(message, offset, message.length, field)
         if (field.tag !== rangeTag.kvs) continue
-        out.text(keyValue(KeyValue.decode(message.subarray(field.from, field.to)), '', ids))
-        if (out.sizeBytes >= pieceBytes) yield out.take()
+        out.text(formatKeyValue(KeyValue.decode(message.subarray(field.from, field.to)), '', ids))
+        if (out.sizeBytes >= chunkBytes) yield out.take()
       }
     },
     *end() {
-      yield out.text(rangeEnd(known ?? noRange)).take()
+      yield out.text(rangeEnd(summary ?? emptyRangeResponse)).take()
     },
   }
 }

@@ -12,8 +12,9 @@ import {
 } from './result.js'
 
 /** Finds the format by its exact name. Throws UnsupportedFormatError for any other. */
-export async function formatFor(name: string, settings: FormatSettings): Promise<Format> {
-  if (settings.columns?.length && !hasColumns(name)) throw UnsupportedFormatError.noColumns(name)
+export async function loadFormat(name: string, settings: FormatSettings): Promise<Format> {
+  if (settings.columns?.length && !hasColumns(name))
+    throw UnsupportedFormatError.columnsUnsupported(name)
   switch (name) {
     case 'simple':
       return (await import('./simple.js')).newSimple(settings)
@@ -27,6 +28,6 @@ export async function formatFor(name: string, settings: FormatSettings): Promise
       return (await import('./table.js')).newTable(settings)
     default:
       if (!isRowFormat(name)) throw UnsupportedFormatError.unknownName(name)
-      return (await import('./result-rows.js')).newResultRows(name, settings)
+      return (await import('./result-rows.js')).newRowBasedFormat(name, settings)
   }
 }

@@ -1,11 +1,12 @@
 // json-rows.ts: rows as JSON objects: one a line (jsonl), or all in one list (json).
-import type { ByteText } from './byte-text.js'
+
 import type { Column } from './column.js'
+import type { OutputBuffer } from './output-buffer.js'
 import type { RowFormat } from './result.js'
-import { field, isPlain, jsonText } from './value.js'
+import { encodeField, formatJson, needsNoEscaping } from './value.js'
 
 export const newJsonLines = (): RowFormat => (columns) => ({
-  row: (out, row) => addObject(out, columns, row).ascii('\n'),
+  row: (out, row) => writeObject(out, columns, row).ascii('\n'),
   end: () => undefined,
 })
 
@@ -13,28 +14,32 @@ export const newJsonList = (): RowFormat => (columns) => {
   let separator = '['
   return {
     row(out, row) {
-      addObject(out.ascii(separator), columns, row)
+      writeObject(out.ascii(separator), columns, row)
       separator = ','
     },
     end: (out) => out.ascii(separator === '[' ? '[]\n' : ']\n'),
   }
 }
 
-function addObject<Row>(out: ByteText, columns: readonly Column<Row>[], row: Row): ByteText {
+function writeObject<Row>(
+  out: OutputBuffer,
+  columns: readonly Column<Row>[],
+  row: Row,
+): OutputBuffer {
   let separator = '{"'
   for (const column of columns) {
     const value = column.value(row)
     if (value === undefined) continue
     out.ascii(separator)
     separator = ',"'
-    if (value instanceof Uint8Array && isPlain(value)) {
+    if (value instanceof Uint8Array && needsNoEscaping(value)) {
       // Most keys and values are plain. To make strings of them would take twice the time.
       out.ascii(column.name).ascii('":"').bytes(value).ascii('"')
     } else {
-      const [name, shown] = field(column.name, value)
+      const [name, encoded] = encodeField(column.name, value)
       out.ascii(name).ascii('":')
-      if (typeof shown === 'number') out.ascii(String(shown))
-      else out.text(jsonText(shown))
+      if (typeof encoded === 'number') out.ascii(String(encoded))
+      else out.text(formatJson(encoded))
     }
   }
   return out.ascii(separator === '{"' ? '{}' : '}')

@@ -8,12 +8,12 @@ export const memberColumns: readonly Column<Member>[] = [
   // A member writes its name down when it starts for the first time.
   { name: 'status', value: ({ name }) => (name === '' ? 'unstarted' : 'started') },
   { name: 'name', value: ({ name }) => name },
-  urls('peerUrls', 'PEER ADDRS', ({ peerURLs }) => peerURLs),
-  urls('clientUrls', 'CLIENT ADDRS', ({ clientURLs }) => clientURLs),
+  urlsColumn('peerUrls', 'PEER ADDRS', ({ peerURLs }) => peerURLs),
+  urlsColumn('clientUrls', 'CLIENT ADDRS', ({ clientURLs }) => clientURLs),
   { name: 'isLearner', value: ({ isLearner }) => isLearner },
 ]
 
-function urls(
+function urlsColumn(
   name: string,
   title: string,
   value: (member: Member) => readonly string[],

@@ -31,10 +31,10 @@ export function humanSize(bytes: number | string): string {
   const value = Math.floor((size / 1000 ** exponent) * 10 + 0.5) / 10
   const unit = units[exponent]
   if (unit === undefined) throw new RangeError(`size ${bytes} is out of range`)
-  return `${value < 10 ? value.toFixed(1) : halfToEven(value)} ${unit}`
+  return `${value < 10 ? value.toFixed(1) : roundHalfToEven(value)} ${unit}`
 }
 
-function halfToEven(value: number): string {
+function roundHalfToEven(value: number): string {
   const floor = Math.floor(value)
   if (value - floor !== 0.5) return String(Math.round(value))
   return String(floor % 2 === 0 ? floor : floor + 1)
@@ -42,6 +42,6 @@ function halfToEven(value: number): string {
 
 /** The share of the file that is not in use, from decimal 64-bit sizes. */
 export function notInUsePercent(inUse: string, size: string): string {
-  const whole = BigInt(size)
-  return whole === 0n ? '0%' : `${100n - (BigInt(inUse) * 100n) / whole}%`
+  const totalBytes = BigInt(size)
+  return totalBytes === 0n ? '0%' : `${100n - (BigInt(inUse) * 100n) / totalBytes}%`
 }

@@ -4,7 +4,7 @@
 // reduced to their header, standing alone at the top level (revoke fails instead). Watch answers
 // are rebuilt from some of their fields, and follow each other without a boundary.
 import * as rpc from '../../protocol/etcd/gen/rpc.js'
-import { progressLine, userDetail } from './answer-parts.js'
+import { formatUserDetail, progressLine } from './response-text.js'
 import {
   type Format,
   type Result,
@@ -15,60 +15,60 @@ import {
 
 export function newProtobuf(): Format {
   const print: Format['print'] = (result) => {
-    if (result.kind === 'userDetail') return userDetail(result, print)
+    if (result.kind === 'userDetail') return formatUserDetail(result, print)
     // The kind picked the entry, so the entry fits the result; the compiler cannot follow that.
-    const encoding = encodings[result.kind] as ((result: Result) => Buffer) | undefined
-    if (encoding === undefined) throw UnsupportedFormatError.combination('protobuf')
-    return { stdout: encoding(result) }
+    const encodeResult = encoders[result.kind] as ((result: Result) => Buffer) | undefined
+    if (encodeResult === undefined) throw UnsupportedFormatError.unsupportedResult('protobuf')
+    return { stdout: encodeResult(result) }
   }
   return { print, range: () => ({ add: (message) => [message], end: () => [] }) }
 }
 
 /** undefined: there is no such form of the result. */
-const encodings: { [K in ResultKind]?: (result: ResultOf<K>) => Buffer } = {
-  put: asReceived(rpc.PutResponse),
-  get: asReceived(rpc.RangeResponse),
-  del: asReceived(rpc.DeleteRangeResponse),
-  txn: asReceived(rpc.TxnResponse),
-  memberList: asReceived(rpc.MemberListResponse),
-  memberAdd: asReceived(rpc.MemberAddResponse),
-  memberRemove: asReceived(rpc.MemberRemoveResponse),
-  memberUpdate: asReceived(rpc.MemberUpdateResponse),
-  memberPromote: asReceived(rpc.MemberPromoteResponse),
-  moveLeader: asReceived(rpc.MoveLeaderResponse),
-  downgrade: asReceived(rpc.DowngradeResponse),
-  alarm: asReceived(rpc.AlarmResponse),
-  roleAdd: asReceived(rpc.AuthRoleAddResponse),
-  roleDelete: asReceived(rpc.AuthRoleDeleteResponse),
-  roleGet: asReceived(rpc.AuthRoleGetResponse),
-  roleList: asReceived(rpc.AuthRoleListResponse),
-  roleGrantPermission: asReceived(rpc.AuthRoleGrantPermissionResponse),
-  roleRevokePermission: asReceived(rpc.AuthRoleRevokePermissionResponse),
-  userAdd: asReceived(rpc.AuthUserAddResponse),
-  userDelete: asReceived(rpc.AuthUserDeleteResponse),
-  userGet: asReceived(rpc.AuthUserGetResponse),
-  userList: asReceived(rpc.AuthUserListResponse),
-  userPasswd: asReceived(rpc.AuthUserChangePasswordResponse),
-  userGrantRole: asReceived(rpc.AuthUserGrantRoleResponse),
-  userRevokeRole: asReceived(rpc.AuthUserRevokeRoleResponse),
-  authStatus: asReceived(rpc.AuthStatusResponse),
+const encoders: { [K in ResultKind]?: (result: ResultOf<K>) => Buffer } = {
+  put: responseEncoder(rpc.PutResponse),
+  get: responseEncoder(rpc.RangeResponse),
+  del: responseEncoder(rpc.DeleteRangeResponse),
+  txn: responseEncoder(rpc.TxnResponse),
+  memberList: responseEncoder(rpc.MemberListResponse),
+  memberAdd: responseEncoder(rpc.MemberAddResponse),
+  memberRemove: responseEncoder(rpc.MemberRemoveResponse),
+  memberUpdate: responseEncoder(rpc.MemberUpdateResponse),
+  memberPromote: responseEncoder(rpc.MemberPromoteResponse),
+  moveLeader: responseEncoder(rpc.MoveLeaderResponse),
+  downgrade: responseEncoder(rpc.DowngradeResponse),
+  alarm: responseEncoder(rpc.AlarmResponse),
+  roleAdd: responseEncoder(rpc.AuthRoleAddResponse),
+  roleDelete: responseEncoder(rpc.AuthRoleDeleteResponse),
+  roleGet: responseEncoder(rpc.AuthRoleGetResponse),
+  roleList: responseEncoder(rpc.AuthRoleListResponse),
+  roleGrantPermission: responseEncoder(rpc.AuthRoleGrantPermissionResponse),
+  roleRevokePermission: responseEncoder(rpc.AuthRoleRevokePermissionResponse),
+  userAdd: responseEncoder(rpc.AuthUserAddResponse),
+  userDelete: responseEncoder(rpc.AuthUserDeleteResponse),
+  userGet: responseEncoder(rpc.AuthUserGetResponse),
+  userList: responseEncoder(rpc.AuthUserListResponse),
+  userPasswd: responseEncoder(rpc.AuthUserChangePasswordResponse),
+  userGrantRole: responseEncoder(rpc.AuthUserGrantRoleResponse),
+  userRevokeRole: responseEncoder(rpc.AuthUserRevokeRoleResponse),
+  authStatus: responseEncoder(rpc.AuthStatusResponse),
   watch: ({ response }) => {
     const { header, created, canceled, compact_revision, events } = response
-    const kept = { header, created, canceled, compact_revision, events }
-    const encoded = encode(rpc.WatchResponse, { ...kept, ...notKept })
+    const keptFields = { header, created, canceled, compact_revision, events }
+    const encoded = encode(rpc.WatchResponse, { ...keptFields, ...clearedWatchFields })
     return Buffer.concat([Buffer.from(progressLine(response)), encoded])
   },
-  leaseGrant: ({ response }) => headerAlone(response.header),
-  leaseKeepAlive: ({ response }) => headerAlone(response.header),
+  leaseGrant: ({ response }) => encodeHeaderOnly(response.header),
+  leaseKeepAlive: ({ response }) => encodeHeaderOnly(response.header),
   leaseKeepAliveEnd: () => Buffer.alloc(0),
-  leaseTimeToLive: ({ response }) => headerAlone(response.header),
-  leaseList: ({ response }) => headerAlone(response.header),
+  leaseTimeToLive: ({ response }) => encodeHeaderOnly(response.header),
+  leaseList: ({ response }) => encodeHeaderOnly(response.header),
   leaseRevoke: ({ response }) => {
     throw UnsupportedFormatError.leaseRevokeEncoding(JSON.stringify(response.header ?? {}))
   },
 }
 
-const notKept = { watch_id: '0', cancel_reason: '', fragment: false }
+const clearedWatchFields = { watch_id: '0', cancel_reason: '', fragment: false }
 
 interface Codec<T> {
   encode(message: T): { finish(): Uint8Array }
@@ -79,9 +79,9 @@ function encode<T>(codec: Codec<T>, message: T): Buffer {
   return Buffer.from(buffer, byteOffset, byteLength)
 }
 
-function asReceived<T>(codec: Codec<T>): (result: { response: T }) => Buffer {
+function responseEncoder<T>(codec: Codec<T>): (result: { response: T }) => Buffer {
   return ({ response }) => encode(codec, response)
 }
 
-const headerAlone = (header: rpc.ResponseHeader | undefined): Buffer =>
+const encodeHeaderOnly = (header: rpc.ResponseHeader | undefined): Buffer =>
   header === undefined ? Buffer.alloc(0) : encode(rpc.ResponseHeader, header)

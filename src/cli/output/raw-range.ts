@@ -13,113 +13,113 @@
 
 import {
   type FieldSpan,
-  fieldAt,
-  type PairSpan,
-  pairAt,
+  type KeyValueSpan,
+  locateField,
+  locateKeyValue,
   rangeTag,
 } from '../../protocol/etcd/wire.js'
-import { writeHex } from './byte-text.js'
+import { writeHex } from './output-buffer.js'
 
 /** Large enough that the cost of a write vanishes, small enough to stay in the cache. */
-const pieceBytes = 256 * 1024
+const chunkBytes = 256 * 1024
 
 const lineFeed = 0x0a
 
-interface RangeForm {
+interface RawRangeOptions {
   form: 'plain' | 'hex'
   valuesOnly: boolean
 }
 
 /** A piece is valid until the next one is asked for. Throws RangeError on a damaged message. */
-export function rangePieces(message: Buffer, options: RangeForm): Iterable<Buffer> {
+export function formatRangeChunks(message: Buffer, options: RawRangeOptions): Iterable<Buffer> {
   const { form, valuesOnly } = options
-  return form === 'hex' ? hexPieces(message, valuesOnly) : plainPieces(message, valuesOnly)
+  return form === 'hex' ? hexChunks(message, valuesOnly) : plainChunks(message, valuesOnly)
 }
 
 /** All of it in the plain form, for a small message: a generator takes its time to begin. */
-export function smallRange(message: Buffer, { valuesOnly }: { valuesOnly: boolean }): Buffer {
-  const piece = Buffer.from(message)
-  return piece.subarray(0, compact(piece, piece.length, valuesOnly))
+export function formatSmallRange(message: Buffer, { valuesOnly }: { valuesOnly: boolean }): Buffer {
+  const chunk = Buffer.from(message)
+  return chunk.subarray(0, compactToLines(chunk, chunk.length, valuesOnly))
 }
 
-function* plainPieces(message: Buffer, valuesOnly: boolean): Generator<Buffer> {
-  let piece = Buffer.allocUnsafe(Math.min(pieceBytes, message.length))
-  for (let at = 0; at < message.length; ) {
-    const end = wholeFieldsEnd(message, at, piece.length)
-    if (end - at > piece.length) piece = Buffer.allocUnsafe(end - at)
-    message.copy(piece, 0, at, end)
-    const length = compact(piece, end - at, valuesOnly)
-    if (length > 0) yield piece.subarray(0, length)
-    at = end
+function* plainChunks(message: Buffer, valuesOnly: boolean): Generator<Buffer> {
+  let chunk = Buffer.allocUnsafe(Math.min(chunkBytes, message.length))
+  for (let offset = 0; offset < message.length; ) {
+    const end = wholeFieldsEnd(message, offset, chunk.length)
+    if (end - offset > chunk.length) chunk = Buffer.allocUnsafe(end - offset)
+    message.copy(chunk, 0, offset, end)
+    const length = compactToLines(chunk, end - offset, valuesOnly)
+    if (length > 0) yield chunk.subarray(0, length)
+    offset = end
   }
 }
 
 /** End of the last field that ends within sizeMax bytes; the end of the first if none does. */
-function wholeFieldsEnd(message: Buffer, from: number, sizeMax: number): number {
+function wholeFieldsEnd(message: Buffer, from: number, maxBytes: number): number {
   const field: FieldSpan = { tag: 0, from: 0, to: 0 }
   let end = from
   while (end < message.length) {
-    fieldAt(message, end, message.length, field)
-    if (field.to - from > sizeMax && end > from) break
+    locateField(message, end, message.length, field)
+    if (field.to - from > maxBytes && end > from) break
     end = field.to
   }
   return end
 }
 
 /** Turns the whole fields in piece[0, size) into lines; returns how many bytes they take. */
-function compact(piece: Buffer, size: number, valuesOnly: boolean): number {
+function compactToLines(chunk: Buffer, size: number, valuesOnly: boolean): number {
   const field: FieldSpan = { tag: 0, from: 0, to: 0 }
-  const pair: PairSpan = { keyFrom: 0, keyTo: 0, valueFrom: 0, valueTo: 0 }
+  const kv: KeyValueSpan = { keyFrom: 0, keyTo: 0, valueFrom: 0, valueTo: 0 }
   let length = 0
-  for (let at = 0; at < size; at = field.to) {
-    fieldAt(piece, at, size, field)
+  for (let offset = 0; offset < size; offset = field.to) {
+    locateField(chunk, offset, size, field)
     if (field.tag !== rangeTag.kvs) continue
-    pairAt(piece, field, pair)
+    locateKeyValue(chunk, field, kv)
     if (valuesOnly) {
-      length = moveLine(piece, length, pair.valueFrom, pair.valueTo)
-    } else if (pair.keyTo <= pair.valueFrom || pair.valueFrom === pair.valueTo) {
-      length = moveLine(piece, length, pair.keyFrom, pair.keyTo)
-      length = moveLine(piece, length, pair.valueFrom, pair.valueTo)
+      length = moveLine(chunk, length, kv.valueFrom, kv.valueTo)
+    } else if (kv.keyTo <= kv.valueFrom || kv.valueFrom === kv.valueTo) {
+      length = moveLine(chunk, length, kv.keyFrom, kv.keyTo)
+      length = moveLine(chunk, length, kv.valueFrom, kv.valueTo)
     } else {
       // The value stands before the key, which no server does but the format allows: moving the
       // key first would write over it.
-      const value = Buffer.from(piece.subarray(pair.valueFrom, pair.valueTo))
-      length = moveLine(piece, length, pair.keyFrom, pair.keyTo)
-      length += value.copy(piece, length)
-      piece[length++] = lineFeed
+      const value = Buffer.from(chunk.subarray(kv.valueFrom, kv.valueTo))
+      length = moveLine(chunk, length, kv.keyFrom, kv.keyTo)
+      length += value.copy(chunk, length)
+      chunk[length++] = lineFeed
     }
   }
   return length
 }
 
-function moveLine(piece: Buffer, at: number, from: number, to: number): number {
-  piece.copyWithin(at, from, to)
-  const end = at + to - from
-  piece[end] = lineFeed
+function moveLine(chunk: Buffer, offset: number, from: number, to: number): number {
+  chunk.copyWithin(offset, from, to)
+  const end = offset + to - from
+  chunk[end] = lineFeed
   return end + 1
 }
 
-function* hexPieces(message: Buffer, valuesOnly: boolean): Generator<Buffer> {
+function* hexChunks(message: Buffer, valuesOnly: boolean): Generator<Buffer> {
   const field: FieldSpan = { tag: 0, from: 0, to: 0 }
-  const pair: PairSpan = { keyFrom: 0, keyTo: 0, valueFrom: 0, valueTo: 0 }
-  let piece = Buffer.allocUnsafe(pieceBytes)
+  const kv: KeyValueSpan = { keyFrom: 0, keyTo: 0, valueFrom: 0, valueTo: 0 }
+  let chunk = Buffer.allocUnsafe(chunkBytes)
   let length = 0
-  for (let at = 0; at < message.length; at = field.to) {
-    fieldAt(message, at, message.length, field)
+  for (let offset = 0; offset < message.length; offset = field.to) {
+    locateField(message, offset, message.length, field)
     if (field.tag !== rangeTag.kvs) continue
-    pairAt(message, field, pair)
-    const needed = (field.to - field.from) * 4 + 2
-    if (length + needed > piece.length) {
-      if (length > 0) yield piece.subarray(0, length)
-      if (needed > piece.length) piece = Buffer.allocUnsafe(needed)
+    locateKeyValue(message, field, kv)
+    const requiredBytes = (field.to - field.from) * 4 + 2
+    if (length + requiredBytes > chunk.length) {
+      if (length > 0) yield chunk.subarray(0, length)
+      if (requiredBytes > chunk.length) chunk = Buffer.allocUnsafe(requiredBytes)
       length = 0
     }
     if (!valuesOnly) {
-      length = writeHex(message, { from: pair.keyFrom, to: pair.keyTo }, piece, length)
-      piece[length++] = lineFeed
+      length = writeHex(message, { from: kv.keyFrom, to: kv.keyTo }, chunk, length)
+      chunk[length++] = lineFeed
     }
-    length = writeHex(message, { from: pair.valueFrom, to: pair.valueTo }, piece, length)
-    piece[length++] = lineFeed
+    length = writeHex(message, { from: kv.valueFrom, to: kv.valueTo }, chunk, length)
+    chunk[length++] = lineFeed
   }
-  if (length > 0) yield piece.subarray(0, length)
+  if (length > 0) yield chunk.subarray(0, length)
 }

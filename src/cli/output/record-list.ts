@@ -1,27 +1,30 @@
 // record-list.ts: prints a table that is wider than the terminal as one record below the other.
-import { type Box, type Look, painted } from './box.js'
+import { paintCell, type TableAppearance, type TableText } from './box.js'
 import type { Terminal } from './terminal.js'
 
 /** Beside each cell, and at the end of the line. */
-const [cellBorders, endBorder] = [3, 1]
+const [cellOverhead, endBorderWidth] = [3, 1]
 
 /** Whether the lines of the box are longer than that. */
-export function isWider({ titles, rows }: Box, { width: columns, textWidth }: Terminal): boolean {
+export function isWiderThanTerminal(
+  { titles, rows }: TableText,
+  { width: terminalWidth, textWidth }: Terminal,
+): boolean {
   const widths = titles.map(({ length }) => length)
   for (const row of rows) {
-    row.forEach((cell, at) => {
+    row.forEach((cell, columnIndex) => {
       const width = Math.max(...cell.split('\n').map(textWidth))
-      if (width > (widths[at] ?? 0)) widths[at] = width
+      if (width > (widths[columnIndex] ?? 0)) widths[columnIndex] = width
     })
   }
-  return widths.reduce((sum, width) => sum + width + cellBorders, endBorder) > columns
+  return widths.reduce((sum, width) => sum + width + cellOverhead, endBorderWidth) > terminalWidth
 }
 
 /** Between a title and its value. */
 const gap = '   '
 
 /** However narrow the terminal is. */
-const valueWidthMin = 8
+const minValueWidth = 8
 
 /**
  * A table that is wider than the terminal, as records one below the other. Its lines would wrap
@@ -34,26 +37,26 @@ const valueWidthMin = 8
  *
  * What has no value is left out. A long value goes on below itself.
  */
-export function* recordTexts(
-  { titles, rows }: Box,
-  look: Look,
-  { width: columns, folded }: Terminal,
+export function* formatRecords(
+  { titles, rows }: TableText,
+  appearance: TableAppearance,
+  { width: terminalWidth, wrapText }: Terminal,
 ): Generator<string> {
   const titleWidth = Math.max(...titles.map(({ length }) => length))
-  const room = Math.max(valueWidthMin, columns - titleWidth - gap.length)
-  const below = ' '.repeat(titleWidth)
-  let between = ''
+  const valueWidth = Math.max(minValueWidth, terminalWidth - titleWidth - gap.length)
+  const blankTitle = ' '.repeat(titleWidth)
+  let separator = ''
   for (const row of rows) {
-    const lines = titles.flatMap((title, at) => {
-      const cell = row[at] ?? ''
+    const lines = titles.flatMap((title, columnIndex) => {
+      const cell = row[columnIndex] ?? ''
       if (cell === '') return []
-      const parts = cell.split('\n').flatMap((line) => folded(line, room))
-      return parts.map((part, index) => {
-        const name = (index === 0 ? title : below).padEnd(titleWidth)
-        return `${look.paint('door', name)}${gap}${painted(part, title, look)}\n`
+      const valueLines = cell.split('\n').flatMap((line) => wrapText(line, valueWidth))
+      return valueLines.map((valueLine, index) => {
+        const label = (index === 0 ? title : blankTitle).padEnd(titleWidth)
+        return `${appearance.paint('door', label)}${gap}${paintCell(valueLine, title, appearance)}\n`
       })
     })
-    yield between + lines.join('')
-    between = '\n'
+    yield separator + lines.join('')
+    separator = '\n'
   }
 }

@@ -4,12 +4,16 @@
 // lacks (a name as typed, an id). A format is a pure function from a result to bytes; who writes
 // them is not its concern. Text is bytes: keys and values are never decoded on their way out.
 
-import type { SnapshotHashKv, SnapshotReport, SnapshotStatus } from '../../data/snapshot/on-disk.js'
+import type {
+  SnapshotHashKv,
+  SnapshotReport,
+  SnapshotStatus,
+} from '../../data/snapshot/public-api.js'
 import type * as rpc from '../../protocol/etcd/gen/rpc.js'
-import { quoted } from '../../protocol/etcd/quote.js'
-import type { ByteText, DecodedText } from './byte-text.js'
+import { quoteGoString } from '../../protocol/etcd/quote.js'
+import type { Paint } from './colors.js'
 import type { Column } from './column.js'
-import type { Paint } from './ink.js'
+import type { OutputBuffer, ValueRenderer } from './output-buffer.js'
 import type { Decode } from './value.js'
 
 /** Everything a command can print through a format. Ids are decimal strings, as in the messages. */
@@ -42,8 +46,8 @@ export type Result =
   | { kind: 'memberPromote'; response: rpc.MemberPromoteResponse; memberId: string }
   /** Rows in the order in which the answers came. */
   | { kind: 'endpointHealth'; rows: readonly EndpointHealth[] }
-  | { kind: 'endpointStatus'; rows: readonly EndpointAnswer<rpc.StatusResponse>[] }
-  | { kind: 'endpointHashKv'; rows: readonly EndpointAnswer<rpc.HashKVResponse>[] }
+  | { kind: 'endpointStatus'; rows: readonly EndpointResponse<rpc.StatusResponse>[] }
+  | { kind: 'endpointHashKv'; rows: readonly EndpointResponse<rpc.HashKVResponse>[] }
   | { kind: 'moveLeader'; response: rpc.MoveLeaderResponse; fromId: string; toId: string }
   | { kind: 'downgrade'; response: rpc.DowngradeResponse; action: 'validate' | 'enable' | 'cancel' }
   /** Those that are raised, or that were. */
@@ -66,7 +70,7 @@ export type Result =
   | { kind: 'userDelete'; response: rpc.AuthUserDeleteResponse; user: string }
   | { kind: 'userGet'; response: rpc.AuthUserGetResponse; user: string }
   /** user get --detail: a frame that is the same in every format, the roles in the chosen one. */
-  | { kind: 'userDetail'; user: string; roles: readonly RoleAnswer[] }
+  | { kind: 'userDetail'; user: string; roles: readonly RoleResponse[] }
   | { kind: 'userList'; response: rpc.AuthUserListResponse }
   | { kind: 'userPasswd'; response: rpc.AuthUserChangePasswordResponse }
   | { kind: 'userGrantRole'; response: rpc.AuthUserGrantRoleResponse; user: string; role: string }
@@ -99,12 +103,12 @@ export interface EndpointHealth {
   error: string
 }
 
-export interface EndpointAnswer<Response> {
+export interface EndpointResponse<Response> {
   endpoint: string
   response: Response
 }
 
-export interface RoleAnswer {
+export interface RoleResponse {
   role: string
   response: rpc.AuthRoleGetResponse
 }
@@ -150,7 +154,7 @@ export interface FormatSettings {
   /** --decode: what a stored value says. */
   decode?: Decode
   /** The same for the format simple: see decode.ts. */
-  decodedText?: DecodedText
+  decodedText?: ValueRenderer
   /** Standard output is a terminal: what is not printable is escaped in new commands. */
   isTerminal?: boolean
   /** Columns of the terminal that tables are to fit; absent: they are etcdctl's, however wide. */
@@ -187,9 +191,9 @@ export type FormatName = (typeof formatNames)[number]
  */
 export interface RowWriter<Row> {
   /** Adds a row; before the first one, what stands above them all. */
-  row(out: ByteText, row: Row): unknown
+  row(out: OutputBuffer, row: Row): unknown
   /** Adds what stands below the last row. */
-  end(out: ByteText): unknown
+  end(out: OutputBuffer): unknown
 }
 
 export type RowFormat = <Row>(columns: readonly Column<Row>[]) => RowWriter<Row>
@@ -211,32 +215,32 @@ export class UnsupportedFormatError extends Error {
 
   static unknownName(name: string): UnsupportedFormatError {
     const list = [...formatNames].sort().join(', ')
-    const hint = `there is no format ${quoted(name)}; there are ${list}`
+    const hint = `there is no format ${quoteGoString(name)}; there are ${list}`
     return new UnsupportedFormatError('unsupported output format', hint)
   }
 
-  static noColumns(name: string): UnsupportedFormatError {
+  static columnsUnsupported(name: string): UnsupportedFormatError {
     const list = formatNames.filter(hasColumns).sort().join(', ')
     return new UnsupportedFormatError(`--columns is for ${list}, not for the format ${name}`)
   }
 
-  static combination(format: string): UnsupportedFormatError {
+  static unsupportedResult(format: string): UnsupportedFormatError {
     return new UnsupportedFormatError(`${format} not supported as output format`)
   }
 
-  static largeTable(rowCount: number): UnsupportedFormatError {
-    const others = 'use --write-out=jsonl or csv, choose --columns, or ask for less'
-    return new UnsupportedFormatError(`too large for a table after ${rowCount} rows: ${others}`)
+  static tableTooLarge(rowCount: number): UnsupportedFormatError {
+    const advice = 'use --write-out=jsonl or csv, choose --columns, or ask for less'
+    return new UnsupportedFormatError(`too large for a table after ${rowCount} rows: ${advice}`)
   }
 
-  static unknownColumn(name: string, known: readonly string[]): UnsupportedFormatError {
-    const list = known.join(', ')
-    return new UnsupportedFormatError(`unknown column ${quoted(name)}; there are ${list}`)
+  static unknownColumn(name: string, knownNames: readonly string[]): UnsupportedFormatError {
+    const list = knownNames.join(', ')
+    return new UnsupportedFormatError(`unknown column ${quoteGoString(name)}; there are ${list}`)
   }
 
   /** The one answer that etcdctl tries to encode and cannot; in brackets it shows the answer. */
-  static leaseRevokeEncoding(shown: string): UnsupportedFormatError {
+  static leaseRevokeEncoding(responseText: string): UnsupportedFormatError {
     const type = '*clientv3.LeaseRevokeResponse'
-    return new UnsupportedFormatError(`marshal unsupported for type ${type} (${shown})`)
+    return new UnsupportedFormatError(`marshal unsupported for type ${type} (${responseText})`)
   }
 }

@@ -1,9 +1,10 @@
 // row-list.ts: lists of any length in the format of --write-out. Each batch of rows is written
 // when it comes and then forgotten, so that the first line comes at once and memory stays flat;
 // only a table has to wait for the last row.
-import { ByteText } from './byte-text.js'
+
 import type { Column } from './column.js'
-import { chosenColumns } from './column-choice.js'
+import { selectColumns } from './column-selection.js'
+import { OutputBuffer } from './output-buffer.js'
 import {
   type FormatSettings,
   hasColumns,
@@ -19,30 +20,30 @@ import {
 export type Batches<Row> = AsyncIterable<Iterable<Row>> | Iterable<Iterable<Row>>
 
 /** Writes a row in the format simple, line feed included. */
-export type SimpleRow<Row> = (out: ByteText, row: Row) => unknown
+export type SimpleRowWriter<Row> = (out: OutputBuffer, row: Row) => unknown
 
 /** Large enough that the cost of a write vanishes, small enough to stay in the cache. */
-const pieceBytes = 64 * 1024
+const chunkBytes = 64 * 1024
 
 export interface RowList<Row> {
   columns: readonly Column<Row>[]
   batches: Batches<Row>
-  simple: SimpleRow<Row>
+  simple: SimpleRowWriter<Row>
 }
 
 /** The output, piece by piece. A piece is valid until the next one is asked for. */
-export async function* rowPieces<Row>(
+export async function* formatRowList<Row>(
   { columns, batches, simple }: RowList<Row>,
-  name: string,
+  formatName: string,
   settings: FormatSettings,
 ): AsyncGenerator<Buffer> {
   const { hex, isTerminal, decodedText } = settings
-  const out = new ByteText({ hex, isShown: isTerminal, decodedText })
-  const writer = await writerFor(columns, { simple, name, settings })
+  const out = new OutputBuffer({ hex, quotesUnprintable: isTerminal, decodedText })
+  const writer = await newRowWriter(columns, { simple, name: formatName, settings })
   for await (const batch of batches) {
     for (const row of batch) {
       writer.row(out, row)
-      if (out.sizeBytes >= pieceBytes) yield out.take()
+      if (out.sizeBytes >= chunkBytes) yield out.take()
     }
     if (out.sizeBytes > 0) yield out.take()
   }
@@ -50,19 +51,20 @@ export async function* rowPieces<Row>(
   if (out.sizeBytes > 0) yield out.take()
 }
 
-async function writerFor<Row>(
+async function newRowWriter<Row>(
   columns: readonly Column<Row>[],
-  format: { simple: SimpleRow<Row>; name: string; settings: FormatSettings },
+  format: { simple: SimpleRowWriter<Row>; name: string; settings: FormatSettings },
 ): Promise<RowWriter<Row>> {
   const { simple, name, settings } = format
-  if (settings.columns?.length && !hasColumns(name)) throw UnsupportedFormatError.noColumns(name)
+  if (settings.columns?.length && !hasColumns(name))
+    throw UnsupportedFormatError.columnsUnsupported(name)
   if (name === 'simple') return { row: simple, end: () => undefined }
-  const newWriter = await rowFormatFor(name, settings)
-  return newWriter(chosenColumns(columns, settings.columns))
+  const newWriter = await loadRowFormat(name, settings)
+  return newWriter(selectColumns(columns, settings.columns))
 }
 
 /** Finds the format of rows by its name; throws UnsupportedFormatError when it has none. */
-export async function rowFormatFor(name: string, settings: FormatSettings): Promise<RowFormat> {
+export async function loadRowFormat(name: string, settings: FormatSettings): Promise<RowFormat> {
   switch (name) {
     case 'jsonl':
       return (await import('./json-rows.js')).newJsonLines()
@@ -75,8 +77,8 @@ export async function rowFormatFor(name: string, settings: FormatSettings): Prom
     case 'json':
       return (await import('./json-rows.js')).newJsonList()
     case 'table':
-      return (await import('./table.js')).newTableRows(settings)
+      return (await import('./table.js')).newTableRowFormat(settings)
     default:
-      throw UnsupportedFormatError.combination(name)
+      throw UnsupportedFormatError.unsupportedResult(name)
   }
 }

@@ -7,6 +7,6 @@ export type Terminal = typeof measurement & { readonly width: number }
 /** Returns undefined if there is no width to fit. */
 export async function loadTerminal(width: number | undefined): Promise<Terminal | undefined> {
   if (width === undefined) return undefined
-  const { textWidth, folded, cutTo } = await import('./text-width.js')
-  return { width, textWidth, folded, cutTo }
+  const { textWidth, wrapText, truncateText } = await import('./text-width.js')
+  return { width, textWidth, wrapText, truncateText }
 }

@@ -26,28 +26,30 @@ function* graphemes(text: string): Generator<string> {
   }
 }
 
-function* foldedLines(text: string, widthMax: number): Generator<string> {
+function* wrappedLines(text: string, maxWidth: number): Generator<string> {
   let [line, width] = ['', 0]
   for (const grapheme of graphemes(text)) {
-    const more = stringWidth(grapheme)
-    if (width + more > widthMax && line !== '') {
+    const graphemeWidth = stringWidth(grapheme)
+    if (width + graphemeWidth > maxWidth && line !== '') {
       yield line
       line = ''
       width = 0
     }
     line += grapheme
-    width += more
+    width += graphemeWidth
   }
   yield line
 }
 
 /** The text in lines that are no wider; nothing is lost. */
-export const folded = (text: string, widthMax: number): string[] => [...foldedLines(text, widthMax)]
+export const wrapText = (text: string, maxWidth: number): string[] => [
+  ...wrappedLines(text, maxWidth),
+]
 
 /** The text, cut off where it is too wide. */
-export function cutTo(text: string, widthMax: number): string {
-  const [whole] = foldedLines(text, widthMax)
-  if (whole === text && textWidth(text) <= widthMax) return text
-  const [start] = foldedLines(text, Math.max(1, widthMax - 1))
+export function truncateText(text: string, maxWidth: number): string {
+  const [firstLine] = wrappedLines(text, maxWidth)
+  if (firstLine === text && textWidth(text) <= maxWidth) return text
+  const [start] = wrappedLines(text, Math.max(1, maxWidth - 1))
   return `${start}…`
 }

@@ -11,10 +11,17 @@ import type { CallOptions } from '../calls.js'
 import type { Connection } from '../connection.js'
 import { cancelReason } from '../errors.js'
 import { prefixRange } from '../key-range.js'
-import { after, firstRange, leavePlace, placeKey, queuePrefix, untilOwn } from './lease-queue.js'
+import {
+  joinAndWait,
+  leaveQueue,
+  nextRevision,
+  oldestKeyRequest,
+  queueKey,
+  queuePrefix,
+} from './lease-queue.js'
 import type { Session } from './session.js'
 
-type Calls = Pick<Connection, 'kv' | 'watch'>
+type ElectionConnection = Pick<Connection, 'kv' | 'watch'>
 
 export interface Candidacy {
   readonly key: Buffer
@@ -27,85 +34,94 @@ export interface Candidacy {
   resign(options?: CallOptions): Promise<void>
 }
 
-export function newCandidacy(connection: Calls, session: Session, name: Buffer): Candidacy {
-  const key = placeKey(name, session)
+export function createCandidacy(
+  connection: ElectionConnection,
+  session: Session,
+  name: Buffer,
+): Candidacy {
+  const key = queueKey(name, session)
   return {
     key,
     async campaign(value, signal) {
-      const place = await untilOwn(connection, { name, session, value }, signal)
-      if (place === undefined) throw new EtcdError('leaseNotFound', { message: keyIsGone })
+      const entry = await joinAndWait(connection, { name, session, value }, signal)
+      if (entry === undefined) throw new EtcdError('leaseNotFound', { message: keyDeletedMessage })
     },
-    resign: (options) => leavePlace(connection, key, options),
+    resign: (options) => leaveQueue(connection, key, options),
   }
 }
 
-const keyIsGone = 'election: the key of this candidate is gone'
+const keyDeletedMessage = 'election: the key of this candidate is gone'
 
 /**
  * The leader, then every other leader and every other proposal, each as an answer with one key.
  * Ends when the signal is aborted; throws what makes a read or a watch fail.
  */
-export async function* leaders(
-  connection: Calls,
+export async function* observeLeaders(
+  connection: ElectionConnection,
   name: Buffer,
   signal: AbortSignal,
 ): AsyncGenerator<RangeResponse, void, undefined> {
   const prefix = queuePrefix(name)
   while (!signal.aborted) {
-    const answer = await connection.kv.range(firstRange(prefix), { signal })
-    const [leader] = answer.kvs
-    const found =
+    const response = await connection.kv.range(oldestKeyRequest(prefix), { signal })
+    const [leader] = response.kvs
+    const current =
       leader === undefined
-        ? await firstToCome(connection, { prefix, header: answer.header }, signal)
-        : { header: answer.header, kv: leader }
-    if (found === undefined) continue
-    yield shown(found)
-    yield* proposals(connection, found, signal)
+        ? await waitForFirstKey(connection, { prefix, header: response.header }, signal)
+        : { header: response.header, kv: leader }
+    if (current === undefined) continue
+    yield toRangeResponse(current)
+    yield* watchProposals(connection, current, signal)
   }
 }
 
-interface Found {
+interface LeaderState {
   header: ResponseHeader | undefined
   kv: KeyValue
 }
 
-const shown = ({ header, kv }: Found): RangeResponse =>
+const toRangeResponse = ({ header, kv }: LeaderState): RangeResponse =>
   RangeResponse.fromPartial({ header, kvs: [kv] })
 
 /** An event as an answer that was given when it happened. */
-const at = (header: ResponseHeader | undefined, kv: KeyValue): Found => ({
+const stateFromEvent = (header: ResponseHeader | undefined, kv: KeyValue): LeaderState => ({
   header: header && { ...header, revision: kv.mod_revision },
   kv,
 })
 
 /** The first key that appears below the prefix; undefined when the watch ends before. */
-async function firstToCome(
-  { watch }: Calls,
+async function waitForFirstKey(
+  { watch }: ElectionConnection,
   { prefix, header }: { prefix: Buffer; header: ResponseHeader | undefined },
   signal: AbortSignal,
-): Promise<Found | undefined> {
-  const create = { ...prefixRange(prefix), start_revision: after(header) }
-  for await (const answer of watch(create, { signal, waitsForLeader: true })) {
-    const put = answer.events.find(({ type }) => type === Event_EventType.PUT)?.kv
-    if (put !== undefined) return at(answer.header, put)
-    checkGoesOn(answer)
+): Promise<LeaderState | undefined> {
+  const create = { ...prefixRange(prefix), start_revision: nextRevision(header) }
+  for await (const response of watch(create, { signal, waitsForLeader: true })) {
+    const put = response.events.find(({ type }) => type === Event_EventType.PUT)?.kv
+    if (put !== undefined) return stateFromEvent(response.header, put)
+    throwIfCanceled(response)
   }
   return undefined
 }
 
 /** What else the leader proposes, until its key is gone. */
-async function* proposals({ watch }: Calls, { header, kv: { key } }: Found, signal: AbortSignal) {
-  const create = { key, start_revision: after(header) }
-  for await (const answer of watch(create, { signal, waitsForLeader: true })) {
-    for (const { type, kv } of answer.events) {
+async function* watchProposals(
+  { watch }: ElectionConnection,
+  { header, kv: { key } }: LeaderState,
+  signal: AbortSignal,
+) {
+  const create = { key, start_revision: nextRevision(header) }
+  for await (const response of watch(create, { signal, waitsForLeader: true })) {
+    for (const { type, kv } of response.events) {
       if (type === Event_EventType.DELETE) return
-      if (kv !== undefined) yield shown(at(answer.header, kv))
+      if (kv !== undefined) yield toRangeResponse(stateFromEvent(response.header, kv))
     }
-    checkGoesOn(answer)
+    throwIfCanceled(response)
   }
 }
 
 /** A watch whose past was compacted meanwhile just ends: the caller looks again. */
-function checkGoesOn(answer: WatchResponse): void {
-  if (answer.canceled && answer.compact_revision === '0') throw new Error(cancelReason(answer))
+function throwIfCanceled(response: WatchResponse): void {
+  if (response.canceled && response.compact_revision === '0')
+    throw new Error(cancelReason(response))
 }

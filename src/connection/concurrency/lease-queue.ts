@@ -15,7 +15,7 @@ import { ContextError, cancelReason } from '../errors.js'
 import { prefixRange } from '../key-range.js'
 import type { Session } from './session.js'
 
-export interface QueuePlace {
+export interface QueueEntry {
   readonly key: Buffer
   /** At which the key was created: the smaller, the earlier. */
   readonly revision: bigint
@@ -25,16 +25,16 @@ export interface QueuePlace {
   readonly isFirst: boolean
 }
 
-type Calls = Pick<Connection, 'kv' | 'watch'>
+type QueueConnection = Pick<Connection, 'kv' | 'watch'>
 type Header = ResponseHeader | undefined
 
 export const queuePrefix = (name: Buffer): Buffer => Buffer.concat([name, Buffer.from('/')])
 
 /** The key of a session; the lease in hexadecimal. */
-export const placeKey = (name: Buffer, { leaseId }: Session): Buffer =>
+export const queueKey = (name: Buffer, { leaseId }: Session): Buffer =>
   Buffer.concat([queuePrefix(name), Buffer.from(BigInt(leaseId).toString(16))])
 
-export const firstRange = (prefix: Buffer): Partial<RangeRequest> => ({
+export const oldestKeyRequest = (prefix: Buffer): Partial<RangeRequest> => ({
   ...prefixRange(prefix),
   sort_target: 2,
   sort_order: 1,
@@ -42,24 +42,24 @@ export const firstRange = (prefix: Buffer): Partial<RangeRequest> => ({
 })
 
 /** Joins the queue; a session that stands in it already keeps its place. */
-export async function takePlace(
-  { kv }: Calls,
+export async function joinQueue(
+  { kv }: QueueConnection,
   { name, session, value }: { name: Buffer; session: Session; value: Buffer },
   options: CallOptions,
-): Promise<QueuePlace> {
-  const key = placeKey(name, session)
-  const first = { request_range: firstRange(queuePrefix(name)) }
+): Promise<QueueEntry> {
+  const key = queueKey(name, session)
+  const readOldest = { request_range: oldestKeyRequest(queuePrefix(name)) }
   const { header, succeeded, responses } = await kv.txn(
     {
       compare: [{ key, target: 1, result: 0, create_revision: '0' }],
-      success: [{ request_put: { key, value, lease: session.leaseId } }, first],
-      failure: [{ request_range: { key } }, first],
+      success: [{ request_put: { key, value, lease: session.leaseId } }, readOldest],
+      failure: [{ request_range: { key } }, readOldest],
     },
     // Done twice it finds the place that is there.
     { ...options, isRepeatable: true },
   )
-  const [own, oldest] = responses.map(({ response_range }) => response_range?.kvs[0])
-  const created = succeeded ? header?.revision : own?.create_revision
+  const [existing, oldest] = responses.map(({ response_range }) => response_range?.kvs[0])
+  const created = succeeded ? header?.revision : existing?.create_revision
   const revision = BigInt(created ?? '0')
   const isFirst = oldest === undefined || BigInt(oldest.create_revision) === revision
   return { key, revision, header, isFirst }
@@ -69,24 +69,24 @@ export async function takePlace(
  * Resolves when the session stands first, with its place and the answer that proves it; undefined:
  * its key is gone, by the end of its lease or by somebody's hand, and others may stand there.
  */
-export async function untilOwn(
-  connection: Calls,
-  standing: { name: Buffer; session: Session; value: Buffer },
+export async function joinAndWait(
+  connection: QueueConnection,
+  candidate: { name: Buffer; session: Session; value: Buffer },
   signal: AbortSignal,
-): Promise<QueuePlace | undefined> {
-  const { name, session } = standing
-  const place = await takePlace(connection, standing, { signal })
-  if (place.isFirst) return session.lost.aborted ? undefined : place
-  const { key, revision } = place
-  await untilFirst(connection, { name, revision }, signal)
+): Promise<QueueEntry | undefined> {
+  const { name, session } = candidate
+  const entry = await joinQueue(connection, candidate, { signal })
+  if (entry.isFirst) return session.lost.aborted ? undefined : entry
+  const { key, revision } = entry
+  await waitUntilFirst(connection, { name, revision }, signal)
   // The wait may have been longer than the own lease.
   const { kvs, header } = await connection.kv.range({ key }, { signal })
-  const isThere = kvs[0]?.create_revision === String(revision) && !session.lost.aborted
-  return isThere ? { ...place, header, isFirst: true } : undefined
+  const isStillQueued = kvs[0]?.create_revision === String(revision) && !session.lost.aborted
+  return isStillQueued ? { ...entry, header, isFirst: true } : undefined
 }
 
 /** Gives the place back; nothing when there is none. */
-export async function leavePlace(
+export async function leaveQueue(
   { kv }: Pick<Connection, 'kv'>,
   key: Buffer,
   options?: CallOptions,
@@ -96,21 +96,21 @@ export async function leavePlace(
 }
 
 /** Resolves when all who came before are gone. Throws a ContextError when the signal is aborted. */
-export async function untilFirst(
-  calls: Calls,
+export async function waitUntilFirst(
+  connection: QueueConnection,
   { name, revision }: { name: Buffer; revision: bigint },
   signal: AbortSignal,
 ): Promise<void> {
   for (;;) {
-    const { kvs, header } = await lastBefore(calls, { name, revision }, signal)
-    const [before] = kvs
-    if (before === undefined) return
-    await untilDeleted(calls, before.key, header, signal)
+    const { kvs, header } = await fetchPredecessor(connection, { name, revision }, signal)
+    const [predecessor] = kvs
+    if (predecessor === undefined) return
+    await waitForDeletion(connection, predecessor.key, header, signal)
   }
 }
 
-function lastBefore(
-  { kv }: Calls,
+function fetchPredecessor(
+  { kv }: QueueConnection,
   { name, revision }: { name: Buffer; revision: bigint },
   signal: AbortSignal,
 ): Promise<RangeResponse> {
@@ -125,20 +125,25 @@ function lastBefore(
 }
 
 /** Resolves when the key, seen at the header's revision, may be gone. */
-async function untilDeleted({ watch }: Calls, key: Buffer, header: Header, signal: AbortSignal) {
-  const create = { key, start_revision: after(header) }
-  for await (const answer of watch(create, { signal, waitsForLeader: true })) {
-    if (answer.events.some(({ type }) => type === Event_EventType.DELETE)) return
-    if (!answer.canceled) continue
+async function waitForDeletion(
+  { watch }: QueueConnection,
+  key: Buffer,
+  header: Header,
+  signal: AbortSignal,
+) {
+  const create = { key, start_revision: nextRevision(header) }
+  for await (const response of watch(create, { signal, waitsForLeader: true })) {
+    if (response.events.some(({ type }) => type === Event_EventType.DELETE)) return
+    if (!response.canceled) continue
     // What happened meanwhile is forgotten already: the caller looks again.
-    if (answer.compact_revision !== '0') return
-    throw new Error(cancelReason(answer))
+    if (response.compact_revision !== '0') return
+    throw new Error(cancelReason(response))
   }
   throw new ContextError('canceled')
 }
 
 /** The first revision that the answer does not know of. */
-export const after = (header: Header): string => String(BigInt(header?.revision ?? '0') + 1n)
+export const nextRevision = (header: Header): string => String(BigInt(header?.revision ?? '0') + 1n)
 
 /** The lease, and with it the lock, is gone. The text is Go's. */
 class SessionLost extends Error {
@@ -157,26 +162,26 @@ export interface Mutex {
   unlock(options?: CallOptions): Promise<void>
 }
 
-export function newMutex(
+export function createMutex(
   connection: Pick<Connection, 'kv' | 'watch'>,
   session: Session,
   name: Buffer,
 ): Mutex {
-  const key = placeKey(name, session)
+  const key = queueKey(name, session)
   return {
     key,
     async lock(signal) {
-      const either = AbortSignal.any([signal, session.lost])
-      const standing = { name, session, value: Buffer.alloc(0) }
-      const place = await untilOwn(connection, standing, either).catch((error) => {
-        throw session.lost.aborted ? lost(error) : error
+      const combinedSignal = AbortSignal.any([signal, session.lost])
+      const candidate = { name, session, value: Buffer.alloc(0) }
+      const entry = await joinAndWait(connection, candidate, combinedSignal).catch((error) => {
+        throw session.lost.aborted ? sessionLostError(error) : error
       })
-      if (place === undefined) throw lost()
-      return place.header
+      if (entry === undefined) throw sessionLostError()
+      return entry.header
     },
-    unlock: (options) => leavePlace(connection, key, options),
+    unlock: (options) => leaveQueue(connection, key, options),
   }
 }
 
-const lost = (cause?: unknown): SessionLost =>
+const sessionLostError = (cause?: unknown): SessionLost =>
   new SessionLost('mutex: session is expired', { cause })

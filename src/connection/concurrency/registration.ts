@@ -6,21 +6,21 @@
 //     ours ──► lease lost, key deleted ──► written again as soon as etcd answers
 //       └────► written by somebody else ──► not there, until that key is gone
 import { Event_EventType, type KeyValue } from '../../protocol/etcd/gen/kv.js'
-import { quoted } from '../../protocol/etcd/quote.js'
+import { quoteGoString } from '../../protocol/etcd/quote.js'
 import { RpcError, Status } from '../../protocol/grpc/status.js'
-import { boundWrite } from '../bound-write.js'
 import type { CallOptions } from '../calls.js'
+import { compareAndSwap } from '../compare-and-swap.js'
 import type { Connection } from '../connection.js'
 import { ContextError } from '../errors.js'
 import { pause } from '../retry.js'
-import { after } from './lease-queue.js'
-import { endLease, openSession, type Session } from './session.js'
+import { nextRevision } from './lease-queue.js'
+import { openSession, revokeLease, type Session } from './session.js'
 
 /** Between attempts to write it again. */
-const pauseMs = 500
+const retryDelayMs = 500
 
 /** How long each of them may take. */
-const attemptMs = 5000
+const attemptTimeoutMs = 5000
 
 interface RegistrationOptions {
   key: Buffer
@@ -49,56 +49,56 @@ class KeyExistsError extends Error {
   readonly exitCode = 7
 }
 
-type Parts = Pick<Connection, 'kv' | 'watch' | 'lease' | 'keepAlive' | 'clock'>
+type RegistrationConnection = Pick<Connection, 'kv' | 'watch' | 'lease' | 'keepAlive' | 'clock'>
 
 /** Resolves when the key is there; throws when that fails. */
 export async function register(
-  connection: Parts,
+  connection: RegistrationConnection,
   { call = {}, ...options }: RegistrationOptions,
 ): Promise<Registration> {
-  const registered = new Registered(connection, options)
-  await registered.begin(call)
-  return registered
+  const registration = new KeyRegistration(connection, options)
+  await registration.start(call)
+  return registration
 }
 
-class Registered implements Registration {
-  readonly #connection: Parts
+class KeyRegistration implements Registration {
+  readonly #connection: RegistrationConnection
   readonly #options: Omit<RegistrationOptions, 'call'>
-  readonly #ending = new AbortController()
+  readonly #abortController = new AbortController()
   #value: Buffer
   #session: Session | undefined
-  #isThere = false
-  #kept: Promise<void> = Promise.resolve()
+  #isRegistered = false
+  #maintainLoop: Promise<void> = Promise.resolve()
 
-  constructor(connection: Parts, options: Omit<RegistrationOptions, 'call'>) {
+  constructor(connection: RegistrationConnection, options: Omit<RegistrationOptions, 'call'>) {
     this.#connection = connection
     this.#options = options
     this.#value = options.value
   }
 
   get isThere(): boolean {
-    return this.#isThere && this.#session?.lost.aborted === false
+    return this.#isRegistered && this.#session?.lost.aborted === false
   }
 
-  async begin(call: CallOptions): Promise<void> {
-    const session = await this.#open(call)
+  async start(call: CallOptions): Promise<void> {
+    const session = await this.#openSession(call)
     const { key, isNew = false } = this.#options
     const { leaseId: lease } = session
-    const own = { value: this.#value, lease }
+    const newValue = { value: this.#value, lease }
     // Whoever comes last has the key: a program that was started again need not wait for itself.
-    const make = (stored: KeyValue | undefined) =>
-      isNew && stored !== undefined && stored.lease !== lease ? undefined : own
+    const computeValue = (stored: KeyValue | undefined) =>
+      isNew && stored !== undefined && stored.lease !== lease ? undefined : newValue
     try {
-      const write = { key, make, isRepeatable: true }
-      const { isDone, header, previous } = await boundWrite(this.#connection, write, call)
-      if (!isDone) {
+      const write = { key, computeValue, isRepeatable: true }
+      const { isWritten, header, previous } = await compareAndSwap(this.#connection, write, call)
+      if (!isWritten) {
         const revision = `was changed last at revision ${previous?.mod_revision}`
-        throw new KeyExistsError(`nothing written: ${quoted(key)} ${revision}`)
+        throw new KeyExistsError(`nothing written: ${quoteGoString(key)} ${revision}`)
       }
-      this.#isThere = true
-      this.#kept = this.#keep(session, after(header))
+      this.#isRegistered = true
+      this.#maintainLoop = this.#maintain(session, nextRevision(header))
     } catch (error) {
-      await this.#leave(session, call).catch(() => {})
+      await this.#endSession(session, call).catch(() => {})
       throw error
     }
   }
@@ -109,95 +109,99 @@ class Registered implements Registration {
     if (session === undefined || !this.isThere) return
     const { leaseId: lease } = session
     // Only our own key: another one may have come meanwhile.
-    const make = (stored: KeyValue | undefined) =>
+    const computeValue = (stored: KeyValue | undefined) =>
       stored?.lease === lease ? { value: this.#value, lease } : undefined
-    const write = { key: this.#options.key, make, isRepeatable: true }
-    await boundWrite(this.#connection, write, call)
+    const write = { key: this.#options.key, computeValue, isRepeatable: true }
+    await compareAndSwap(this.#connection, write, call)
   }
 
-  async end(call: CallOptions = { deadlineMs: attemptMs }): Promise<void> {
-    this.#ending.abort()
-    await this.#kept
+  async end(call: CallOptions = { deadlineMs: attemptTimeoutMs }): Promise<void> {
+    this.#abortController.abort()
+    await this.#maintainLoop
     const session = this.#session
     this.#session = undefined
-    this.#isThere = false
-    if (session !== undefined) await this.#leave(session, call)
+    this.#isRegistered = false
+    if (session !== undefined) await this.#endSession(session, call)
   }
 
-  async #open(call: CallOptions): Promise<Session> {
+  async #openSession(call: CallOptions): Promise<Session> {
     this.#session = await openSession(this.#connection, this.#options.ttlSeconds, call)
     return this.#session
   }
 
-  async #leave(session: Session, call: CallOptions): Promise<void> {
+  async #endSession(session: Session, call: CallOptions): Promise<void> {
     await session.close()
     if (session.lost.aborted) return
-    await endLease(this.#connection, session.leaseId, call)
+    await revokeLease(this.#connection, session.leaseId, call)
   }
 
   /** Writes it if it is not there, or still there from a lease that we gave up. */
-  async #writeAgain(session: Session, { before, call }: { before: string; call: CallOptions }) {
+  async #restoreKey(
+    session: Session,
+    { previousLeaseId, call }: { previousLeaseId: string; call: CallOptions },
+  ) {
     const { leaseId: lease } = session
-    let isTheirs = false
+    let isOwnedByOther = false
     let value = this.#value
-    const make = (stored: KeyValue | undefined) => {
+    const computeValue = (stored: KeyValue | undefined) => {
       const isOurs = stored?.lease === lease
-      isTheirs = stored !== undefined && !isOurs && stored.lease !== before
+      isOwnedByOther = stored !== undefined && !isOurs && stored.lease !== previousLeaseId
       value = this.#value
-      return isTheirs || (isOurs && stored.value.equals(value)) ? undefined : { value, lease }
+      return isOwnedByOther || (isOurs && stored.value.equals(value)) ? undefined : { value, lease }
     }
-    const write = { key: this.#options.key, make, isRepeatable: true }
-    const { header } = await boundWrite(this.#connection, write, call)
-    if (!isTheirs) this.#tell(true)
+    const write = { key: this.#options.key, computeValue, isRepeatable: true }
+    const { header } = await compareAndSwap(this.#connection, write, call)
+    if (!isOwnedByOther) this.#setRegistered(true)
     // It may have been set meanwhile.
     if (value !== this.#value) await this.set(this.#value, call)
-    return after(header)
+    return nextRevision(header)
   }
 
-  #tell(isThere: boolean): void {
-    if (this.#isThere === isThere || this.#ending.signal.aborted) return
-    this.#isThere = isThere
+  #setRegistered(isThere: boolean): void {
+    if (this.#isRegistered === isThere || this.#abortController.signal.aborted) return
+    this.#isRegistered = isThere
     this.#options.onChange?.(isThere)
   }
 
   /** Until end(), or until the connection is closed. */
-  async #keep(session: Session, from: string): Promise<void> {
-    const { signal } = this.#ending
-    for (let before = session.leaseId; !signal.aborted; ) {
-      await this.#untilGone(session, from)
-      const call = { signal, deadlineMs: attemptMs }
+  async #maintain(session: Session, fromRevision: string): Promise<void> {
+    const { signal } = this.#abortController
+    for (let previousLeaseId = session.leaseId; !signal.aborted; ) {
+      await this.#waitUntilLost(session, fromRevision)
+      const call = { signal, deadlineMs: attemptTimeoutMs }
       try {
-        if (session.lost.aborted) session = await this.#open(call)
-        from = await this.#writeAgain(session, { before, call })
-        before = session.leaseId
+        if (session.lost.aborted) session = await this.#openSession(call)
+        fromRevision = await this.#restoreKey(session, { previousLeaseId, call })
+        previousLeaseId = session.leaseId
       } catch (error) {
-        if (isEnd(error)) return
+        if (isCanceled(error)) return
         // etcd is away: the next attempt may find it.
-        await pause(this.#connection, pauseMs, { signal }).catch(() => {})
-        from = '0'
+        await pause(this.#connection, retryDelayMs, { signal }).catch(() => {})
+        fromRevision = '0'
       }
     }
   }
 
   /** Resolves when the key may be gone: by a deletion, or with the lease. */
-  async #untilGone({ lost, leaseId }: Session, from: string): Promise<void> {
-    if (from === '0') return
-    const signal = AbortSignal.any([this.#ending.signal, lost])
-    if (signal.aborted) this.#tell(false)
-    const create = { key: this.#options.key, start_revision: from }
-    for await (const answer of this.#connection.watch(create, { signal, waitsForLeader: true })) {
-      const last = answer.events.at(-1)
+  async #waitUntilLost({ lost, leaseId }: Session, fromRevision: string): Promise<void> {
+    if (fromRevision === '0') return
+    const signal = AbortSignal.any([this.#abortController.signal, lost])
+    if (signal.aborted) this.#setRegistered(false)
+    const create = { key: this.#options.key, start_revision: fromRevision }
+    for await (const response of this.#connection.watch(create, { signal, waitsForLeader: true })) {
+      const last = response.events.at(-1)
       if (last?.type === Event_EventType.DELETE) break
       // Refused, or what happened was compacted: it is looked at again, but not in a hurry.
-      if (answer.canceled) return pause(this.#connection, pauseMs, { signal }).catch(() => {})
-      if (last !== undefined) this.#tell(last.kv?.lease === leaseId)
+      if (response.canceled)
+        return pause(this.#connection, retryDelayMs, { signal }).catch(() => {})
+      if (last !== undefined) this.#setRegistered(last.kv?.lease === leaseId)
     }
-    this.#tell(false)
+    this.#setRegistered(false)
   }
 }
 
 /** The connection is closed, or the registration is over: nothing will ever come of it. */
-const isEnd = (error: unknown): boolean =>
+const isCanceled = (error: unknown): boolean =>
   error instanceof ContextError
     ? error.code === 'canceled'
     : error instanceof RpcError && error.code === Status.canceled

@@ -3,7 +3,7 @@
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import type { CallOptions } from '../calls.js'
 import type { Connection } from '../connection.js'
-import { checkedSignal, LeaseLife, momentOf } from '../lease-life.js'
+import { LeaseExpiry, readClocks, withUpdateOnRead } from '../lease-expiry.js'
 
 export interface Session {
   readonly leaseId: string
@@ -20,24 +20,24 @@ export interface Session {
 }
 
 /** What Go's clients take where no TTL makes sense. */
-export const sessionTtlSecondsDefault = 60
+export const defaultSessionTtlSeconds = 60
 
 export async function openSession(
   { lease, keepAlive, clock }: Pick<Connection, 'lease' | 'keepAlive' | 'clock'>,
   ttlSeconds: number,
-  granting: CallOptions = {},
+  grantOptions: CallOptions = {},
 ): Promise<Session> {
-  const askedAt = momentOf(clock)
-  const { ID: leaseId, TTL } = await lease.leaseGrant({ TTL: String(ttlSeconds) }, granting)
-  const life = new LeaseLife(clock, Number(TTL) * 1000, askedAt)
+  const sentAt = readClocks(clock)
+  const { ID: leaseId, TTL } = await lease.leaseGrant({ TTL: String(ttlSeconds) }, grantOptions)
+  const expiry = new LeaseExpiry(clock, Number(TTL) * 1000, sentAt)
   const lost = new AbortController()
   const closed = new AbortController()
-  const update = (): void => {
-    if (life.isOver && !closed.signal.aborted) lost.abort(lostLease(leaseId))
+  const checkExpiry = (): void => {
+    if (expiry.isOver && !closed.signal.aborted) lost.abort(leaseLostError(leaseId))
   }
-  life.signal.addEventListener('abort', update)
-  const keep = async (): Promise<void> => {
-    const options = { signal: closed.signal, ttlSeconds: Number(TTL), life }
+  expiry.signal.addEventListener('abort', checkExpiry)
+  const runKeepAlive = async (): Promise<void> => {
+    const options = { signal: closed.signal, ttlSeconds: Number(TTL), life: expiry }
     try {
       for await (const _renewal of keepAlive(leaseId, options)) {
         // Every answer is as good as the other.
@@ -45,18 +45,18 @@ export async function openSession(
     } catch {
       // Why does not matter: a lease that is not renewed is as good as lost.
     }
-    life.end()
+    expiry.end()
   }
-  const kept = keep()
+  const keepAliveLoop = runKeepAlive()
   return {
     leaseId,
-    lost: checkedSignal(lost, update),
+    lost: withUpdateOnRead(lost, checkExpiry),
     async close() {
-      update()
+      checkExpiry()
       closed.abort()
-      await kept
+      await keepAliveLoop
     },
-    abandon: () => life.end(),
+    abandon: () => expiry.end(),
   }
 }
 
@@ -64,7 +64,7 @@ export async function openSession(
  * Ends a lease, and its keys with it. One that is gone is fine: when a member dies, the call is
  * repeated, and the first one may have been done.
  */
-export async function endLease(
+export async function revokeLease(
   { lease }: Pick<Connection, 'lease'>,
   ID: string,
   call: CallOptions,
@@ -76,7 +76,7 @@ export async function endLease(
   }
 }
 
-const lostLease = (id: string): EtcdError => {
-  const name = BigInt.asUintN(64, BigInt(id)).toString(16)
-  return new EtcdError('leaseNotFound', { message: `lease ${name} is lost: not renewed in time` })
+const leaseLostError = (id: string): EtcdError => {
+  const hexId = BigInt.asUintN(64, BigInt(id)).toString(16)
+  return new EtcdError('leaseNotFound', { message: `lease ${hexId} is lost: not renewed in time` })
 }

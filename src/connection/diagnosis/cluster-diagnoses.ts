@@ -1,19 +1,19 @@
 // cluster-diagnoses.ts: what can be wrong once a server is reached: users, members, the database,
 // clocks. How the texts are filled in is in diagnosis.ts.
-import { at, lasting, passing, warning } from './diagnosis-entry.js'
+import { atStep, permanent, transient, warning } from './diagnosis-entry.js'
 
 export const clusterDiagnoses = {
-  ...at('login', {
-    authFailed: lasting(
+  ...atStep('login', {
+    authFailed: permanent(
       'there is no user {user} with this password',
       'check --user and --password, or let root set a new one (`user list` has the names): ' +
         '{root} user passwd {user}',
     ),
-    userEmpty: lasting(
+    userEmpty: permanent(
       'this cluster requires a user',
       'name one, then type its password: --user=NAME',
     ),
-    invalidAuthToken: lasting(
+    invalidAuthToken: permanent(
       'the cluster does not accept this token; it may have expired',
       'get a new one, or log in with --user=NAME instead of --auth-jwt-token',
     ),
@@ -23,32 +23,32 @@ export const clusterDiagnoses = {
         'user: {anyone} user add root && {anyone} auth enable',
     ),
   }),
-  ...at('permissions', {
-    permissionDenied: lasting('user {user} may not {what}', 'let root allow it {whom}: {grant}'),
-    rootNeeded: lasting(
+  ...atStep('permissions', {
+    permissionDenied: permanent('user {user} may not {what}', 'let root allow it {whom}: {grant}'),
+    rootNeeded: permanent(
       'this is for users with the role root, which {user} does not have',
       'use such a user: --user=root',
     ),
   }),
-  ...at('quorum', {
-    severalClusters: lasting(
+  ...atStep('quorum', {
+    severalClusters: permanent(
       'the endpoints belong to {count} clusters: {clusters}',
       'name endpoints of one cluster only: --endpoints=HOST:PORT,HOST:PORT',
     ),
-    noMajority: passing(
+    noMajority: transient(
       'only {count} of {total} members answer, too few for a majority',
       'start these again: {members}',
     ),
-    neverMet: passing(
+    neverMet: transient(
       '{where} has not met the other members of its cluster yet',
       'start those that its --initial-cluster names; its log says whom it cannot reach',
     ),
-    noClusterBehind: passing(
+    noClusterBehind: transient(
       '{where} is a proxy, and the cluster behind it does not answer',
       'start the members there, or correct the endpoints of the proxy; for details ask a ' +
         'member directly: --endpoints=HOST:PORT',
     ),
-    learnerOnly: lasting(
+    learnerOnly: permanent(
       '{where} is a learner, which cannot do this',
       'use a voting member: --endpoints={voter}',
     ),
@@ -57,14 +57,14 @@ export const clusterDiagnoses = {
       'start it again on its data directory',
     ),
   }),
-  ...at('leader', {
-    noLeader: passing(
+  ...atStep('leader', {
+    noLeader: transient(
       '{count} of {total} members answer, but they have no leader',
       'check that they can reach each other at their peer URLs: {peers}',
     ),
   }),
-  ...at('read', {
-    tooSlow: passing(
+  ...atStep('read', {
+    tooSlow: transient(
       'the cluster works, but did not answer in time',
       'allow more time with --command-timeout=30s, and find out what is slow: {tsctl} doctor',
     ),
@@ -73,60 +73,60 @@ export const clusterDiagnoses = {
       'use a nearer endpoint, and find out what else runs there',
     ),
   }),
-  ...at('write', {
+  ...atStep('write', {
     slowWrite: warning(
       'a write takes {ms} ms at {where}',
       'give etcd its own, faster disk; this writes for a minute to measure it: ' +
         '{tsctl} check perf',
     ),
   }),
-  ...at('quota', {
+  ...atStep('quota', {
     quotaNearlyFull: warning(
       'the database of {where} takes {percent}% of its quota',
       'make room; this removes all but the newest 1,000 revisions: ' +
         '{tsctl} compaction --keep 1000 --physical && {tsctl} defrag --cluster',
     ),
   }),
-  ...at('fragmentation', {
+  ...atStep('fragmentation', {
     fragmented: warning(
       '{percent}% of the database file of {where} is free space',
       'free it in a quiet hour, because members do not answer meanwhile: ' +
         '{tsctl} defrag --cluster --rolling',
     ),
   }),
-  ...at('alarms', {
-    noSpace: lasting(
+  ...atStep('alarms', {
+    noSpace: permanent(
       'the database is full, and the cluster refuses writes',
       'delete keys if history is not what fills it; then make room, which removes all history: ' +
         '{tsctl} compaction --keep 0 --physical && {tsctl} defrag --cluster && ' +
         '{tsctl} alarm disarm',
     ),
-    alarmLeft: lasting(
+    alarmLeft: permanent(
       'the database has room, but the alarm NOSPACE is still on, so the cluster refuses writes',
       'switch the alarm off: {tsctl} alarm disarm',
     ),
-    diskFull: lasting(
+    diskFull: permanent(
       'the disk of {member} is full, and it refuses writes',
       'make room there (df -h shows where); it continues by itself',
     ),
-    memoryFull: lasting(
+    memoryFull: permanent(
       'the memory of {member} is full, and the cluster refuses writes',
       'start it with more memory, or delete keys; then remove all history and allow writes ' +
         'again: {tsctl} compaction --keep 0 --physical && {tsctl} alarm disarm',
     ),
-    corrupt: lasting(
+    corrupt: permanent(
       'members hold different data (alarm CORRUPT)',
       'find the one that differs ({tsctl} endpoint hashkv --cluster), remove it and add it ' +
         'again, then: {tsctl} alarm disarm',
     ),
   }),
-  ...at('clock', {
+  ...atStep('clock', {
     clockDiffers: warning(
       'the clocks here and at {where} differ by {seconds} s',
       'synchronize both with a time server: sudo timedatectl set-ntp true',
     ),
   }),
-  ...at('history', {
+  ...atStep('history', {
     longHistory: warning(
       'more than {count} old revisions are kept',
       'remove all but the newest 10,000: {tsctl} compaction --keep 10000; or start etcd with ' +

@@ -1,7 +1,7 @@
 // diagnosis-entry.ts: what the diagnosis says about one thing that can be wrong.
 
 /** The steps of a call, in their order; `doctor` goes through them. */
-export const steps = [
+export const diagnosisSteps = [
   'name',
   'address',
   'tcp',
@@ -21,35 +21,35 @@ export const steps = [
   'history',
 ] as const
 
-export type Step = (typeof steps)[number]
+export type DiagnosisStep = (typeof diagnosisSteps)[number]
 
-export interface Entry {
-  readonly step: Step
+export interface DiagnosisEntry {
+  readonly step: DiagnosisStep
   readonly cause: string
   readonly remedy: string
   /** It will be the same in a minute: commands do not wait. */
-  readonly isLasting?: true
+  readonly isPermanent?: true
   /** The cluster works all the same. */
   readonly isWarning?: true
 }
 
-const entry =
-  (more: Pick<Entry, 'isLasting' | 'isWarning'>) =>
-  (cause: string, remedy: string): Omit<Entry, 'step'> => ({ cause, remedy, ...more })
+const entryFactory =
+  (flags: Pick<DiagnosisEntry, 'isPermanent' | 'isWarning'>) =>
+  (cause: string, remedy: string): Omit<DiagnosisEntry, 'step'> => ({ cause, remedy, ...flags })
 
-export const passing = entry({})
-export const lasting = entry({ isLasting: true })
-export const warning = entry({ isWarning: true })
+export const transient = entryFactory({})
+export const permanent = entryFactory({ isPermanent: true })
+export const warning = entryFactory({ isWarning: true })
 
 /** What can be wrong at a step. */
-export function at<Sign extends string>(
-  step: Step,
-  entries: Readonly<Record<Sign, Omit<Entry, 'step'>>>,
-): Readonly<Record<Sign, Entry>> {
-  const all = Object.entries<Omit<Entry, 'step'>>(entries)
+export function atStep<Code extends string>(
+  step: DiagnosisStep,
+  entries: Readonly<Record<Code, Omit<DiagnosisEntry, 'step'>>>,
+): Readonly<Record<Code, DiagnosisEntry>> {
+  const pairs = Object.entries<Omit<DiagnosisEntry, 'step'>>(entries)
   // The same names.
-  return Object.fromEntries(all.map(([sign, rest]) => [sign, { step, ...rest }])) as Record<
-    Sign,
-    Entry
+  return Object.fromEntries(pairs.map(([code, rest]) => [code, { step, ...rest }])) as Record<
+    Code,
+    DiagnosisEntry
   >
 }

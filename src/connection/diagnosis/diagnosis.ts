@@ -10,29 +10,29 @@
 
 import type { DialError } from '../../protocol/grpc/client/channel.js'
 import { clusterDiagnoses } from './cluster-diagnoses.js'
-import type { Entry } from './diagnosis-entry.js'
-import { placeDiagnoses } from './place-diagnoses.js'
+import type { DiagnosisEntry } from './diagnosis-entry.js'
+import { endpointDiagnoses } from './endpoint-diagnoses.js'
 
-export { type Step, steps } from './diagnosis-entry.js'
+export { type DiagnosisStep, diagnosisSteps } from './diagnosis-entry.js'
 
-const entries = { ...placeDiagnoses, ...clusterDiagnoses }
+const entries = { ...endpointDiagnoses, ...clusterDiagnoses }
 
-export type Sign = keyof typeof entries
+export type Symptom = keyof typeof entries
 
 /** What was seen, and the facts that its texts name. */
-export interface Seen {
-  readonly sign: Sign
+export interface Observation {
+  readonly symptom: Symptom
   readonly facts: Readonly<Record<string, string>>
   /** One member has it, and the cluster works all the same. */
-  readonly isSpared?: true
+  readonly isTolerated?: true
   /** Time was over before anybody could ask the port what it is. */
-  readonly unasked?: DialError
+  readonly unprobedError?: DialError
 }
 
-export const table: Readonly<Record<Sign, Entry>> = entries
+export const diagnosisTable: Readonly<Record<Symptom, DiagnosisEntry>> = entries
 
 /** What a place says where no fact is known. */
-const unknown: Readonly<Record<string, string>> = {
+const placeholderDefaults: Readonly<Record<string, string>> = {
   client: 'HOST:2379',
   voter: 'HOST:PORT',
   peers: 'see member list',
@@ -43,25 +43,34 @@ const unknown: Readonly<Record<string, string>> = {
 }
 
 /** Facts that a remedy has in a command. */
-const words: ReadonlySet<string> = new Set(['file', 'path', 'user'])
+const argumentFacts: ReadonlySet<string> = new Set(['file', 'path', 'user'])
 
 /** `quoted` makes a word for a shell of a fact that a remedy has in a command. */
-export function diagnosis({ sign, facts }: Seen, quoted = asItIs): Entry & { sign: Sign } {
-  const entry = table[sign]
-  const fact = (place: string, name: string): string => facts[name] ?? unknown[name] ?? place
-  const cause = entry.cause.replace(placePattern, fact)
-  const remedy = entry.remedy.replace(placePattern, (place, name: string) =>
-    words.has(name) && facts[name] !== undefined ? quoted(facts[name]) : fact(place, name),
+export function diagnose(
+  { symptom, facts }: Observation,
+  quote = identity,
+): DiagnosisEntry & { symptom: Symptom } {
+  const entry = diagnosisTable[symptom]
+  const fact = (placeholder: string, name: string): string =>
+    facts[name] ?? placeholderDefaults[name] ?? placeholder
+  const cause = entry.cause.replace(placeholderPattern, fact)
+  const remedy = entry.remedy.replace(placeholderPattern, (placeholder, name: string) =>
+    argumentFacts.has(name) && facts[name] !== undefined
+      ? quote(facts[name])
+      : fact(placeholder, name),
   )
-  return { ...entry, sign, cause, remedy }
+  return { ...entry, symptom, cause, remedy }
 }
 
-const asItIs = (text: string): string => text
+const identity = (text: string): string => text
 
-const placePattern = /\{(\w+)\}/g
+const placeholderPattern = /\{(\w+)\}/g
 
 /** The line above the error of a command: what failed and why, and what to do. */
-export function explanationLine(seen: Seen, quoted?: (text: string) => string): string {
-  const { cause, remedy } = diagnosis(seen, quoted)
+export function explanationLine(
+  observation: Observation,
+  quote?: (text: string) => string,
+): string {
+  const { cause, remedy } = diagnose(observation, quote)
   return `${cause}; ${remedy}`
 }

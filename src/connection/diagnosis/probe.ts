@@ -7,12 +7,12 @@ import type { Clock } from '../../platform/clock.js'
 import type { Address } from '../../protocol/grpc/client/channel.js'
 
 /** Servers that say anything do so at once; this is for the way to them. */
-const probeMs = 1000
+const probeTimeoutMs = 1000
 
 /** More than any first words that are looked at. */
-const wordsBytesMax = 4096
+const maxReplyBytes = 4096
 
-export interface ProbeParts {
+export interface ProbeDeps {
   readonly clock: Clock
   readonly lookup?: LookupFunction | undefined
 }
@@ -24,81 +24,81 @@ export const http2Hello = Buffer.concat([
 ])
 
 /** What a server says to a hello: all until it hangs up or pauses; empty when it says nothing. */
-export function firstWords(
+export function probeReply(
   address: Address,
   hello: string | Buffer,
-  { clock, lookup }: ProbeParts,
+  { clock, lookup }: ProbeDeps,
 ): Promise<Buffer> {
   return new Promise((resolve) => {
-    const pieces: Buffer[] = []
-    const socket = net.connect(placeOf(address, lookup))
-    const end = (): void => {
-      limit.cancel()
+    const chunks: Buffer[] = []
+    const socket = net.connect(socketOptions(address, lookup))
+    const finish = (): void => {
+      timer.cancel()
       socket.destroy()
-      resolve(Buffer.concat(pieces))
+      resolve(Buffer.concat(chunks))
     }
-    const limit = clock.after(probeMs, end)
-    limit.hold?.()
+    const timer = clock.after(probeTimeoutMs, finish)
+    timer.hold?.()
     socket.once('connect', () => socket.write(hello))
-    socket.on('data', (piece: Buffer) => {
-      pieces.push(piece)
+    socket.on('data', (chunk: Buffer) => {
+      chunks.push(chunk)
       // An answer of HTTP has its first line and its headers in the first piece.
-      if (!isHeadAlone(pieces) || pieces.length > wordsBytesMax / 1024) end()
+      if (!hasOnlyHeaders(chunks) || chunks.length > maxReplyBytes / 1024) finish()
     })
-    socket.on('error', end)
-    socket.on('close', end)
+    socket.on('error', finish)
+    socket.on('close', finish)
   })
 }
 
 /** Headers whose body is still to come: who asks for the version wants to read it. */
-const isHeadAlone = (pieces: readonly Buffer[]): boolean =>
-  /^HTTP\/1[\s\S]*\r\n\r\n$/.test(Buffer.concat(pieces).toString('latin1'))
+const hasOnlyHeaders = (chunks: readonly Buffer[]): boolean =>
+  /^HTTP\/1[\s\S]*\r\n\r\n$/.test(Buffer.concat(chunks).toString('latin1'))
 
-export interface Handshake {
+export interface TlsProbeResult {
   /** False: whatever listens there, it is not TLS. */
   readonly isTls: boolean
   /** The server's, and those above it that it sent, itself first. */
   readonly certificate: X509Certificate | undefined
   /** False: it said that it does not take a client without a certificate. */
-  readonly isOpenToAll: boolean
+  readonly allowsAnonymous: boolean
 }
 
 /** Takes any certificate, and shows none. */
-export function handshake(
+export function probeTls(
   address: Address,
-  { clock, lookup, serverName }: ProbeParts & { serverName?: string | undefined },
-): Promise<Handshake> {
+  { clock, lookup, serverName }: ProbeDeps & { serverName?: string | undefined },
+): Promise<TlsProbeResult> {
   return new Promise((resolve) => {
     let certificate: X509Certificate | undefined
     const name = serverName ?? ('path' in address ? 'localhost' : address.host)
     const socket = tls.connect({
-      ...placeOf(address, lookup),
+      ...socketOptions(address, lookup),
       rejectUnauthorized: false,
       ALPNProtocols: ['h2'],
       ...(net.isIP(name) === 0 && { servername: name }),
     })
-    const end = (isTls: boolean, isOpenToAll: boolean): void => {
-      limit.cancel()
+    const finish = (isTls: boolean, allowsAnonymous: boolean): void => {
+      timer.cancel()
       socket.destroy()
-      resolve({ isTls, certificate, isOpenToAll })
+      resolve({ isTls, certificate, allowsAnonymous })
     }
-    const limit = clock.after(probeMs, () => end(certificate !== undefined, true))
-    limit.hold?.()
+    const timer = clock.after(probeTimeoutMs, () => finish(certificate !== undefined, true))
+    timer.hold?.()
     socket.once('secureConnect', () => {
       certificate = socket.getPeerX509Certificate()
       socket.write(http2Hello)
     })
     // A word in answer means that it has accepted the client.
-    socket.once('data', () => end(true, true))
+    socket.once('data', () => finish(true, true))
     socket.on('error', (error: NodeJS.ErrnoException) => {
       const isAlert = /_ALERT_/.test(error.code ?? '')
-      end(isAlert || certificate !== undefined, !isAlert)
+      finish(isAlert || certificate !== undefined, !isAlert)
     })
-    socket.on('close', () => end(certificate !== undefined, true))
+    socket.on('close', () => finish(certificate !== undefined, true))
   })
 }
 
-function placeOf(address: Address, lookup: LookupFunction | undefined) {
+function socketOptions(address: Address, lookup: LookupFunction | undefined) {
   if ('path' in address) return { path: address.path }
   const { host, port } = address
   return { host, port, ...(lookup !== undefined && { lookup }) }

@@ -4,104 +4,118 @@ import type { FileHandle } from '../../platform/files.js'
 import type { Bucket } from '../s3/bucket.js'
 import { BucketError } from '../s3/errors.js'
 import type { Upload } from '../s3/upload.js'
-import { fileName, kindOf, nextNumber } from './file-names.js'
-import { GrowingObject, type Uploading } from './growing-object.js'
+import {
+  type BucketFile,
+  endMarkerSize,
+  groupObjectsByFile,
+  originName,
+  partName,
+} from './bucket-layout.js'
+import { fileKindOf, fileName, nextSequenceNumber } from './file-names.js'
 import { ObjectReader } from './object-reader.js'
-import { endSize, filesIn, origin, partName, type StoredParts } from './objects.js'
-import { type GrowingFile, SecondWriterError, type Store, type StoredFile } from './store.js'
+import { SegmentUploader, type UploadOptions } from './segment-uploader.js'
+import { type AppendOnlyFile, SecondWriterError, type Store, type StoredFile } from './store.js'
 
-const pieceSize = 8 * 1024 * 1024
+const copyChunkBytes = 8 * 1024 * 1024
 
 export class BucketStore implements Store {
   readonly name: string
-  readonly syncsItself = true
+  readonly syncsAutomatically = true
   readonly #bucket: Bucket
-  readonly #folder: string
-  readonly #uploading: Uploading | undefined
+  readonly #keyPrefix: string
+  readonly #uploadOptions: UploadOptions | undefined
   /** As the last listing had them. */
-  #known: readonly StoredParts[] = []
+  #listedFiles: readonly BucketFile[] = []
   /** Files of changes that were written, the last one at the end. */
-  readonly #written: GrowingObject[] = []
-  #hasConditions = false
+  readonly #writtenSegments: SegmentUploader[] = []
+  #isConditionalWriteVerified = false
 
   /** Readers need no `uploading`. */
-  constructor(bucket: Bucket, prefix: string, uploading?: Uploading) {
+  constructor(bucket: Bucket, prefix: string, uploadOptions?: UploadOptions) {
     this.name = prefix === '' ? bucket.name : `${bucket.name}/${prefix}`
     this.#bucket = bucket
-    this.#folder = prefix === '' ? '' : `${prefix}/`
-    this.#uploading = uploading
+    this.#keyPrefix = prefix === '' ? '' : `${prefix}/`
+    this.#uploadOptions = uploadOptions
   }
 
   async list(): Promise<readonly StoredFile[]> {
-    return (await this.#look('')).filter(({ name }) => name !== origin)
+    return (await this.#listFiles('')).filter(({ name }) => name !== originName)
   }
 
   async open(name: string): Promise<FileHandle> {
-    const look = (): Promise<StoredParts> => this.#partsOf(name)
-    const known = this.#known.find((file) => file.name === name)
-    return new ObjectReader(this.#bucket, known ?? (await look()), look)
+    const reload = (): Promise<BucketFile> => this.#findFile(name)
+    const cached = this.#listedFiles.find((file) => file.name === name)
+    return new ObjectReader(this.#bucket, cached ?? (await reload()), reload)
   }
 
-  async create(name: string): Promise<GrowingFile> {
-    if (kindOf(name) !== 'changes') {
-      return new UploadedFile(name, this.#bucket.upload(`${this.#folder}${name}`))
+  async create(name: string): Promise<AppendOnlyFile> {
+    if (fileKindOf(name) !== 'changes') {
+      return new UploadedFile(name, this.#bucket.upload(`${this.#keyPrefix}${name}`))
     }
-    if (this.#uploading === undefined) throw new Error('open for reading only')
-    const own = await this.#endWith(name)
-    const file = new GrowingObject(this.#bucket, this.#folder, own, this.#uploading)
-    this.#written.push(file)
+    if (this.#uploadOptions === undefined) throw new Error('open for reading only')
+    const segmentName = await this.#writeEndMarker(name)
+    const file = new SegmentUploader(
+      this.#bucket,
+      this.#keyPrefix,
+      segmentName,
+      this.#uploadOptions,
+    )
+    this.#writtenSegments.push(file)
     return file
   }
 
   async remove(name: string): Promise<void> {
-    const file = (await this.#look(name)).find((one) => one.name === name)
-    const [first, ...others] = (file?.all ?? []).map(({ object }) => object)
+    const file = (await this.#listFiles(name)).find((candidate) => candidate.name === name)
+    const [first, ...others] = (file?.objects ?? []).map(({ object }) => object)
     // Parts without a beginning would look like damage.
     await this.#bucket.remove(others)
     if (first !== undefined) await this.#bucket.remove([first])
   }
 
   /** Where the last file of changes may still grow; undefined: its follower has stopped. */
-  async openEnd(): Promise<string | undefined> {
+  async nextPartName(): Promise<string | undefined> {
     await this.list()
-    const last = this.#lastChanges
-    return last === undefined || last.isEnded ? undefined : partName(last.name, last.size)
+    const last = this.#lastSegment
+    return last === undefined || last.hasEndMarker ? undefined : partName(last.name, last.size)
   }
 
   /** Puts in order what a follower has left that was killed. */
-  async tidy(): Promise<void> {
-    await this.#bucket.abandonUploads(this.#folder)
-    for (const file of this.#known) {
-      const merged = file.all.filter(({ start }) => start > 0 && start < file.size)
-      if (kindOf(file.name) !== 'changes' || merged.length === 0) continue
-      const whole = this.#bucket.upload(`${this.#folder}${file.name}`)
+  async cleanUp(): Promise<void> {
+    await this.#bucket.abortUploads(this.#keyPrefix)
+    for (const file of this.#listedFiles) {
+      const unmergedParts = file.objects.filter(({ start }) => start > 0 && start < file.size)
+      if (fileKindOf(file.name) !== 'changes' || unmergedParts.length === 0) continue
+      const upload = this.#bucket.upload(`${this.#keyPrefix}${file.name}`)
       const handle = await this.open(file.name)
-      for (let at = 0; at < file.size; at += pieceSize) {
-        const piece = Buffer.alloc(Math.min(pieceSize, file.size - at))
-        await whole.append([piece.subarray(0, await handle.read(piece, at))])
+      for (let offset = 0; offset < file.size; offset += copyChunkBytes) {
+        const chunk = Buffer.alloc(Math.min(copyChunkBytes, file.size - offset))
+        await upload.append([chunk.subarray(0, await handle.read(chunk, offset))])
       }
-      await whole.finish()
-      await this.#bucket.remove(merged.map(({ object }) => object))
+      await upload.finish()
+      await this.#bucket.remove(unmergedParts.map(({ object }) => object))
     }
   }
 
   /** Lets the next follower begin at once. */
   async close(): Promise<void> {
-    await Promise.all(this.#written.map(({ settled }) => settled))
-    const wall = this.#uploading?.clock.wall() ?? 0
-    await this.#endWith(fileName(nextNumber(await this.list()), wall, 'changes'))
+    await Promise.all(this.#writtenSegments.map(({ settled }) => settled))
+    const nowMs = this.#uploadOptions?.clock.wall() ?? 0
+    await this.#writeEndMarker(fileName(nextSequenceNumber(await this.list()), nowMs, 'changes'))
   }
 
   /** Those whose names begin so. */
-  async #look(start: string): Promise<readonly StoredParts[]> {
-    const found = filesIn(await this.#bucket.list(`${this.#folder}${start}`), this.#folder)
-    if (start === '') this.#known = found
-    return found
+  async #listFiles(namePrefix: string): Promise<readonly BucketFile[]> {
+    const files = groupObjectsByFile(
+      await this.#bucket.list(`${this.#keyPrefix}${namePrefix}`),
+      this.#keyPrefix,
+    )
+    if (namePrefix === '') this.#listedFiles = files
+    return files
   }
 
-  async #partsOf(name: string): Promise<StoredParts> {
-    const found = (await this.#look(name)).find((file) => file.name === name)
-    if (found !== undefined) return found
+  async #findFile(name: string): Promise<BucketFile> {
+    const stored = (await this.#listFiles(name)).find((file) => file.name === name)
+    if (stored !== undefined) return stored
     throw new BucketError(`${this.name}/${name} is not there`, { code: 'ENOENT' })
   }
 
@@ -109,33 +123,35 @@ export class BucketStore implements Store {
    * Ends the last file of changes and says which one follows. Who is late gets the name that was
    * said before: that file is his if nobody has begun it.
    */
-  async #endWith(next: string): Promise<string> {
-    const own = this.#written.findLast(({ sentSize }) => sentSize > 0)
-    const last = this.#lastChanges
-    const [file, size] = own ? [own.name, own.sentSize] : [last?.name ?? origin, last?.size ?? 0]
-    const object = `${this.#folder}${partName(file, size)}`
-    if (await this.#isMade(object, next)) {
-      if (!this.#hasConditions && (await this.#isMade(object, ''))) {
+  async #writeEndMarker(nextName: string): Promise<string> {
+    const lastWritten = this.#writtenSegments.findLast(({ uploadedSize }) => uploadedSize > 0)
+    const last = this.#lastSegment
+    const [file, size] = lastWritten
+      ? [lastWritten.name, lastWritten.uploadedSize]
+      : [last?.name ?? originName, last?.size ?? 0]
+    const object = `${this.#keyPrefix}${partName(file, size)}`
+    if (await this.#createIfAbsent(object, nextName)) {
+      if (!this.#isConditionalWriteVerified && (await this.#createIfAbsent(object, ''))) {
         await this.#bucket.remove([object])
         const problem = 'lets a second writer overwrite what the first one wrote'
         const advice = 'a backup needs a server with conditional writes (If-None-Match)'
         throw new BucketError(`${this.#bucket.name} ${problem}: ${advice}`, { code: 'ENOTSUP' })
       }
-      this.#hasConditions = true
-      return next
+      this.#isConditionalWriteVerified = true
+      return nextName
     }
-    const told = (await this.#bucket.read(object, 0, endSize)).toString()
-    if (kindOf(told) === 'changes') return told
+    const recordedName = (await this.#bucket.read(object, 0, endMarkerSize)).toString()
+    if (fileKindOf(recordedName) === 'changes') return recordedName
     throw new SecondWriterError(this.name)
   }
 
-  get #lastChanges(): StoredParts | undefined {
-    return this.#known.findLast(({ name }) => kindOf(name) === 'changes')
+  get #lastSegment(): BucketFile | undefined {
+    return this.#listedFiles.findLast(({ name }) => fileKindOf(name) === 'changes')
   }
 
-  async #isMade(object: string, text: string): Promise<boolean> {
+  async #createIfAbsent(object: string, text: string): Promise<boolean> {
     try {
-      await this.#bucket.write(object, Buffer.from(text), { isNew: true })
+      await this.#bucket.write(object, Buffer.from(text), { ifAbsent: true })
       return true
     } catch (error) {
       if (error instanceof BucketError && error.code === 'EEXIST') return false
@@ -145,11 +161,11 @@ export class BucketStore implements Store {
 }
 
 /** A file that is there when it is synced, which happens once. */
-class UploadedFile implements GrowingFile {
+class UploadedFile implements AppendOnlyFile {
   readonly name: string
   size = 0
   readonly #upload: Upload
-  #isThere = false
+  #isUploaded = false
 
   constructor(name: string, upload: Upload) {
     this.name = name
@@ -163,10 +179,10 @@ class UploadedFile implements GrowingFile {
 
   async sync(): Promise<void> {
     await this.#upload.finish()
-    this.#isThere = true
+    this.#isUploaded = true
   }
 
   async close(): Promise<void> {
-    if (!this.#isThere) await this.#upload.abandon()
+    if (!this.#isUploaded) await this.#upload.abort()
   }
 }

@@ -5,16 +5,22 @@
 //     run 1                                       run 2, after an absence
 //     changes 1 ──► changes 3 ──► changes 4       changes 5 ──► changes 7
 //                   snapshot 2                                  snapshot 6
-import { type Begin, decodeBegin, type Heard, type SnapshotNote } from './begin.js'
-import { kindOf } from './file-names.js'
-import { frameKind, type Piece, readPieces } from './frames.js'
-import { missingIn } from './objects.js'
-import { isOfChanges, lastRevisionIn, type Mark } from './records.js'
+
+import { missingFileText } from './bucket-layout.js'
+import { fileKindOf } from './file-names.js'
+import { type FrameChunk, frameKind, readFrameChunks } from './frames.js'
+import { isChangesFrame, lastRevisionIn, type SeekPoint } from './records.js'
+import {
+  decodeSegmentHeader,
+  type RevisionSample,
+  type SegmentHeader,
+  type SnapshotInfo,
+} from './segment-header.js'
 import type { Store, StoredFile } from './store.js'
 
-export interface ChangesFile {
+export interface Segment {
   readonly name: string
-  readonly begin: Begin
+  readonly header: SegmentHeader
   /** When it was begun. */
   readonly time: number
   /** Bytes that count. */
@@ -22,14 +28,14 @@ export interface ChangesFile {
   /** The last revision that is complete; `begin.after` when there is none. */
   readonly last: number
   /** Of the last file, which was read for that. */
-  readonly tail?: Tail
+  readonly scan?: SegmentScan
 }
 
 /** Files without a hole between them, all of one history. */
 export interface Run {
-  readonly files: readonly ChangesFile[]
+  readonly segments: readonly Segment[]
   /** Those that are there, the oldest first. */
-  readonly snapshots: readonly SnapshotNote[]
+  readonly snapshots: readonly SnapshotInfo[]
 }
 
 export interface Chain {
@@ -43,176 +49,201 @@ export interface Chain {
 
 /** Throws NewerFormatError, and CorruptionError for a first frame that is none. */
 export async function readChain(store: Store): Promise<Chain> {
-  const stored = await storedIn(store)
-  const isMissing = missingIn(store.name)
-  const problems = stored.flatMap(({ missing }) => (missing ? [`${missing} ${isMissing}`] : []))
-  const begun = await begunFiles(store, stored)
-  const runs: { files: ChangesFile[]; snapshots: SnapshotNote[] }[] = []
+  const stored = await listBackupFiles(store)
+  const missingText = missingFileText(store.name)
+  const problems = stored.flatMap(({ missing }) => (missing ? [`${missing} ${missingText}`] : []))
+  const segments = await readSegmentHeaders(store, stored)
+  const runs: { segments: Segment[]; snapshots: SnapshotInfo[] }[] = []
   const sizes = new Map(stored.map(({ name, size }) => [name, size]))
-  let oldest: string | undefined
-  for (const [at, one] of begun.entries()) {
-    const { begin, name } = one
-    const file = { ...one, ...(await endOf(store, one, begun[at + 1]?.begin)) }
-    if ((sizes.get(one.name) ?? 0) < file.end) {
-      problems.push(`${one.name} has ${sizes.get(one.name)} bytes of ${file.end}`)
+  let oldestSnapshotProblem: string | undefined
+  for (const [index, segment] of segments.entries()) {
+    const { header, name } = segment
+    const file = { ...segment, ...(await findExtent(store, segment, segments[index + 1]?.header)) }
+    if ((sizes.get(segment.name) ?? 0) < file.end) {
+      problems.push(`${segment.name} has ${sizes.get(segment.name)} bytes of ${file.end}`)
     }
     const run = runs.at(-1)
-    const before = run?.files.at(-1)
-    if (run !== undefined && before !== undefined && continues(file, before)) run.files.push(file)
+    const previous = run?.segments.at(-1)
+    if (run !== undefined && previous !== undefined && isContinuation(file, previous))
+      run.segments.push(file)
     else {
-      if (before !== undefined) problems.push(...holes(file, before, isMissing))
-      runs.push({ files: [file], snapshots: [] })
+      if (previous !== undefined)
+        problems.push(...missingSegmentProblems(file, previous, missingText))
+      runs.push({ segments: [file], snapshots: [] })
     }
-    const { snapshot } = begin
+    const { snapshot } = header
     if (snapshot === undefined) continue
     const size = sizes.get(snapshot.file)
-    const is = size === undefined ? isMissing : `has ${size} bytes of ${snapshot.size}`
-    const problem = `${snapshot.file}, which ${name} names, ${is}`
+    const state = size === undefined ? missingText : `has ${size} bytes of ${snapshot.size}`
+    const problem = `${snapshot.file}, which ${name} names, ${state}`
     if (size === snapshot.size) runs.at(-1)?.snapshots.push(snapshot)
     else if (size !== undefined || hasSnapshot(runs)) problems.push(problem)
-    else oldest = problem
+    else oldestSnapshotProblem = problem
   }
   // The oldest ones are taken away on purpose, but not all.
-  if (oldest !== undefined && !hasSnapshot(runs)) problems.push(oldest)
+  if (oldestSnapshotProblem !== undefined && !hasSnapshot(runs))
+    problems.push(oldestSnapshotProblem)
   return { stored, runs, problems }
 }
 
 const hasSnapshot = (runs: readonly Run[]): boolean =>
   runs.some(({ snapshots }) => snapshots.length > 0)
 
-async function storedIn(store: Store): Promise<readonly StoredFile[]> {
-  let found = await store.list()
+async function listBackupFiles(store: Store): Promise<readonly StoredFile[]> {
+  let files = await store.list()
   // Parts that are merged at this moment may look like a hole.
-  if (found.some(({ missing }) => missing !== undefined)) found = await store.list()
-  return found.filter(({ name }) => kindOf(name) !== undefined)
+  if (files.some(({ missing }) => missing !== undefined)) files = await store.list()
+  return files.filter(({ name }) => fileKindOf(name) !== undefined)
 }
 
-export const lastFile = ({ runs }: Pick<Chain, 'runs'>): ChangesFile | undefined =>
-  runs.at(-1)?.files.at(-1)
+export const lastSegment = ({ runs }: Pick<Chain, 'runs'>): Segment | undefined =>
+  runs.at(-1)?.segments.at(-1)
 
 /** A file that will not change any more. */
-export interface Finished {
+export interface FinishedFile {
   readonly name: string
   /** Bytes that count. */
   readonly size: number
 }
 
 /** Snapshots, and all files of changes but the last one. */
-export const finishedFiles = (runs: readonly Run[]): Finished[] => [
+export const finishedFiles = (runs: readonly Run[]): FinishedFile[] => [
   ...runs.flatMap(({ snapshots }) => snapshots.map(({ file: name, size }) => ({ name, size }))),
-  ...runs.flatMap(({ files }) => files.map(({ name, end: size }) => ({ name, size }))).slice(0, -1),
+  ...runs
+    .flatMap(({ segments }) => segments.map(({ name, end: size }) => ({ name, size })))
+    .slice(0, -1),
 ]
 
-type Begun = Pick<ChangesFile, 'name' | 'begin' | 'time'>
+type SegmentStart = Pick<Segment, 'name' | 'header' | 'time'>
 
 /** Without those that were only just made when a process was killed. */
-async function begunFiles(store: Store, stored: readonly StoredFile[]): Promise<Begun[]> {
-  const names = stored.map(({ name }) => name).filter((name) => kindOf(name) === 'changes')
-  const begun: Begun[] = []
-  for (let at = 0; at < names.length; at += looksMax) {
-    const looks = names.slice(at, at + looksMax).map(async (name) => {
-      const found = await beginOf(store, name)
-      return found === undefined ? [] : [{ name, ...found }]
+async function readSegmentHeaders(
+  store: Store,
+  stored: readonly StoredFile[],
+): Promise<SegmentStart[]> {
+  const names = stored.map(({ name }) => name).filter((name) => fileKindOf(name) === 'changes')
+  const segments: SegmentStart[] = []
+  for (let index = 0; index < names.length; index += headerReadConcurrency) {
+    const reads = names.slice(index, index + headerReadConcurrency).map(async (name) => {
+      const start = await readSegmentHeader(store, name)
+      return start === undefined ? [] : [{ name, ...start }]
     })
-    begun.push(...(await Promise.all(looks)).flat())
+    segments.push(...(await Promise.all(reads)).flat())
   }
-  return begun
+  return segments
 }
 
 /** At a time: in a bucket, each takes as long as a megabyte. */
-const looksMax = 32
+const headerReadConcurrency = 32
 
 /** More than a first frame takes. */
-const startSize = 4096
+const headerReadBytes = 4096
 
-async function beginOf(
+async function readSegmentHeader(
   store: Store,
   name: string,
-): Promise<Pick<Begun, 'begin' | 'time'> | undefined> {
+): Promise<Pick<SegmentStart, 'header' | 'time'> | undefined> {
   await using handle = await store.open(name)
   const file = `${store.name}/${name}`
-  for await (const { bytes, frames } of readPieces(handle, { file, pieceSize: startSize })) {
+  for await (const { bytes, frames } of readFrameChunks(handle, {
+    file,
+    chunkSize: headerReadBytes,
+  })) {
     const [first] = frames
-    if (first?.kind !== frameKind.begin) break
-    return { begin: decodeBegin(bytes.subarray(first.from, first.to), file), time: first.time }
+    if (first?.kind !== frameKind.header) break
+    return {
+      header: decodeSegmentHeader(bytes.subarray(first.from, first.to), file),
+      time: first.time,
+    }
   }
   return undefined
 }
 
 /** The next file knows; of the last one it has to be looked for. */
-async function endOf(
+async function findExtent(
   store: Store,
-  { name, begin }: Begun,
-  next: Begin | undefined,
-): Promise<Pick<ChangesFile, 'end' | 'last' | 'tail'>> {
-  const told = next?.previous
-  if (told?.file === name) return { end: told.size, last: told.last }
-  const tail = await readTail(store, name, begin)
-  return { end: tail.end, last: tail.last, tail }
+  { name, header }: SegmentStart,
+  next: SegmentHeader | undefined,
+): Promise<Pick<Segment, 'end' | 'last' | 'scan'>> {
+  const recorded = next?.previous
+  if (recorded?.file === name) return { end: recorded.size, last: recorded.lastRevision }
+  const scan = await scanSegment(store, name, header)
+  return { end: scan.end, last: scan.last, scan }
 }
 
-function continues({ begin }: ChangesFile, before: ChangesFile): boolean {
-  const { previous, history, after } = begin
-  const isNext = previous?.file === before.name && history === before.begin.history
+function isContinuation({ header }: Segment, before: Segment): boolean {
+  const { previous, history, after } = header
+  const isNext = previous?.file === before.name && history === before.header.history
   return isNext && after === before.last
 }
 
 /** A follower says itself where changes are lost; it does not lose files. */
-function holes({ name, begin }: ChangesFile, before: ChangesFile, isMissing: string): string[] {
-  if (begin.previous === undefined || begin.previous.file === before.name) return []
-  return [`${begin.previous.file}, which ${name} continues, ${isMissing}`]
+function missingSegmentProblems(
+  { name, header }: Segment,
+  before: Segment,
+  missingText: string,
+): string[] {
+  if (header.previous === undefined || header.previous.file === before.name) return []
+  return [`${header.previous.file}, which ${name} continues, ${missingText}`]
 }
 
-interface Tail {
+interface SegmentScan {
   readonly end: number
   readonly last: number
   /** The newest that the file has, or was begun with. */
-  readonly heard: Heard | undefined
+  readonly sample: RevisionSample | undefined
   /** The newest one that the changes have reached. */
-  readonly reached: Heard | undefined
-  readonly marks: readonly Mark[]
+  readonly reached: RevisionSample | undefined
+  readonly seekPoints: readonly SeekPoint[]
 }
 
 /** Reads a file up to the last revision that is complete. */
-async function readTail(store: Store, name: string, begin: Begin): Promise<Tail> {
+async function scanSegment(
+  store: Store,
+  name: string,
+  header: SegmentHeader,
+): Promise<SegmentScan> {
   await using handle = await store.open(name)
-  const { after: last, heard } = begin
-  const marks: Mark[] = []
-  let tail: Tail = { end: 0, last, heard, reached: heard, marks }
+  const { after: last, sample } = header
+  const seekPoints: SeekPoint[] = []
+  let scan: SegmentScan = { end: 0, last, sample, reached: sample, seekPoints }
   let time = 0
-  for await (const piece of readPieces(handle, { file: `${store.name}/${name}` })) {
-    const { end: position } = tail
+  for await (const chunk of readFrameChunks(handle, { file: `${store.name}/${name}` })) {
+    const { end: position } = scan
     // A revision may have begun in the piece before.
-    if (position === piece.position) {
-      marks.push({ position, time, last: tail.last, heard: tail.heard })
+    if (position === chunk.position) {
+      seekPoints.push({ position, time, last: scan.last, sample: scan.sample })
     }
-    tail = { ...tailAfter(piece, tail), marks }
-    time = piece.frames.reduce((latest, frame) => Math.max(latest, frame.time), time)
+    scan = { ...scanChunk(chunk, scan), seekPoints }
+    time = chunk.frames.reduce((latest, frame) => Math.max(latest, frame.time), time)
   }
-  return tail
+  return scan
 }
 
-function tailAfter(piece: Piece, before: Tail): Omit<Tail, 'marks'> {
-  let { end, last, heard, reached } = before
-  for (const frame of piece.frames) {
-    if (frame.kind === frameKind.part) continue
-    if (isOfChanges(frame)) last = lastRevisionIn(piece, frame)
-    if (frame.kind === frameKind.heard) heard = heardIn(piece.bytes, frame)
-    if (heard !== undefined && heard.revision <= last) reached = heard
-    end = piece.position + frame.to
+function scanChunk(chunk: FrameChunk, before: SegmentScan): Omit<SegmentScan, 'seekPoints'> {
+  let { end, last, sample, reached } = before
+  for (const frame of chunk.frames) {
+    if (frame.kind === frameKind.partialChanges) continue
+    if (isChangesFrame(frame)) last = lastRevisionIn(chunk, frame)
+    if (frame.kind === frameKind.sample) sample = decodeSample(chunk.bytes, frame)
+    if (sample !== undefined && sample.revision <= last) reached = sample
+    end = chunk.position + frame.to
   }
-  return { end, last, heard, reached }
+  return { end, last, sample, reached }
 }
 
 /** Both revisions in eight bytes each. */
-export function encodeHeard({ revision, compacted }: Omit<Heard, 'time'>): Buffer {
+export function encodeSample({ revision, compacted }: Omit<RevisionSample, 'time'>): Buffer {
   const content = Buffer.allocUnsafe(16)
   content.writeBigInt64LE(BigInt(revision), 0)
   content.writeBigInt64LE(BigInt(compacted), 8)
   return content
 }
 
-export function heardIn(bytes: Buffer, { time, from }: { time: number; from: number }): Heard {
+export function decodeSample(
+  bytes: Buffer,
+  { time, from }: { time: number; from: number },
+): RevisionSample {
   const [revision, compacted] = [bytes.readBigInt64LE(from), bytes.readBigInt64LE(from + 8)]
   return { time, revision: Number(revision), compacted: Number(compacted) }
 }

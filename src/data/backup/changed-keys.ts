@@ -1,22 +1,22 @@
 // changed-keys.ts: which keys were changed between two revisions of a backup, so that these two can
 // be compared by them alone. Of a finished file its index tells them: the changes of hours need not
 // be read.
-import type { Change } from '../../protocol/etcd/pair.js'
-import { keyAt } from '../snapshot/history.js'
-import { type Interval, isInside } from '../snapshot/interval.js'
-import { BrokenListError } from '../snapshot/newest.js'
-import type { ChangesFile, Run } from './chain.js'
+import type { Change } from '../../protocol/etcd/key-value-view.js'
+import { type Interval, isInInterval } from '../snapshot/interval.js'
+import { keyAt } from '../snapshot/key-bucket.js'
+import { BrokenListError } from '../snapshot/merge-key-lists.js'
+import type { Run, Segment } from './chain.js'
 import { openIndex } from './key-index.js'
-import { lastOf } from './moment.js'
+import { lastRevisionOf } from './moment.js'
 import { changeAt, changeBlocks, revisionAt } from './records.js'
 import type { Store } from './store.js'
 
-interface Wanted {
+interface ChangeQuery {
   readonly interval: Interval
   /** The first change that counts is of the next revision. */
   readonly after: number
   readonly to: number
-  readonly keysMax: number
+  readonly maxKeys: number
 }
 
 /**
@@ -26,44 +26,47 @@ interface Wanted {
 export async function changedKeys(
   store: Store,
   runs: readonly Run[],
-  wanted: Wanted,
+  query: ChangeQuery,
 ): Promise<ReadonlySet<string> | undefined> {
-  const { after, to, keysMax } = wanted
-  const found = new Set<string>()
-  const files = filesBetween(runs, wanted)
-  if (files === undefined) return after < to ? undefined : found
-  for (const file of files) {
-    for await (const key of keysIn(store, file, wanted)) {
-      found.add(key)
-      if (found.size > keysMax) return undefined
+  const { after, to, maxKeys } = query
+  const keys = new Set<string>()
+  const segments = segmentsBetween(runs, query)
+  if (segments === undefined) return after < to ? undefined : keys
+  for (const segment of segments) {
+    for await (const key of changedKeysInSegment(store, segment, query)) {
+      keys.add(key)
+      if (keys.size > maxKeys) return undefined
     }
   }
-  return found
+  return keys
 }
 
 /** Those with the changes behind one revision and up to another. Undefined: some are missing. */
-export function filesBetween(
+export function segmentsBetween(
   runs: readonly Run[],
-  { after, to }: Pick<Wanted, 'after' | 'to'>,
-): readonly ChangesFile[] | undefined {
-  const run = runs.find((one) => (one.files[0]?.begin.after ?? to) <= after && lastOf(one) >= to)
-  return run?.files.filter((file) => file.last > after && file.begin.after < to)
+  { after, to }: Pick<ChangeQuery, 'after' | 'to'>,
+): readonly Segment[] | undefined {
+  const run = runs.find(
+    (candidate) =>
+      (candidate.segments[0]?.header.after ?? to) <= after && lastRevisionOf(candidate) >= to,
+  )
+  return run?.segments.filter((segment) => segment.last > after && segment.header.after < to)
 }
 
 /** The changes themselves, by revision. */
 export async function* changesBetween(
   store: Store,
-  files: readonly ChangesFile[],
-  { interval, after, to }: Omit<Wanted, 'keysMax'>,
+  segments: readonly Segment[],
+  { interval, after, to }: Omit<ChangeQuery, 'maxKeys'>,
 ): AsyncGenerator<readonly Change[], void, undefined> {
-  for (const file of files) {
-    const records = { file: `${store.name}/${file.name}` }
-    for await (const block of changeBlocks(store, file, { after, place: 0 })) {
+  for (const segment of segments) {
+    const records = { file: `${store.name}/${segment.name}` }
+    for await (const block of changeBlocks(store, segment, { after, baseOffset: 0 })) {
       const changes: Change[] = []
-      for (let at = 0; at < block.count; at++) {
-        if (revisionAt(block, at) > to) return yield changes
-        if (isInside(block.bytes, keyAt(records, block, at), interval)) {
-          changes.push(changeAt(block, at))
+      for (let index = 0; index < block.count; index++) {
+        if (revisionAt(block, index) > to) return yield changes
+        if (isInInterval(block.bytes, keyAt(records, block, index), interval)) {
+          changes.push(changeAt(block, index))
         }
       }
       yield changes
@@ -71,15 +74,15 @@ export async function* changesBetween(
   }
 }
 
-async function* keysIn(
+async function* changedKeysInSegment(
   store: Store,
-  file: ChangesFile,
-  { interval, after, to }: Wanted,
+  segment: Segment,
+  { interval, after, to }: ChangeQuery,
 ): AsyncGenerator<string, void, undefined> {
-  const { name, begin, end, last } = file
+  const { name, header, end, last } = segment
   // An index does not say when a key was deleted.
-  const isWhole = begin.after >= after && last <= to
-  const index = isWhole ? await openIndex(store, { name, size: end }) : undefined
+  const isFullyInRange = header.after >= after && last <= to
+  const index = isFullyInRange ? await openIndex(store, { name, size: end }) : undefined
   try {
     if (index !== undefined) return yield* index.keys(interval)
   } catch (error) {
@@ -87,7 +90,7 @@ async function* keysIn(
   } finally {
     await index?.close()
   }
-  for await (const changes of changesBetween(store, [file], { interval, after, to })) {
+  for await (const changes of changesBetween(store, [segment], { interval, after, to })) {
     for (const { pair } of changes) yield pair.key.toString('latin1')
   }
 }

@@ -6,31 +6,31 @@
 //     00000012-20261223T140501Z.db.keys      the keys of a finished file, in order
 import type { StoredFile } from './store.js'
 
-const pattern = /^(\d{8})-\d{8}T\d{6}Z\.(db|changes|(?:db|changes)\.(keys))$/
+const fileNamePattern = /^(\d{8})-\d{8}T\d{6}Z\.(db|changes|(?:db|changes)\.(keys))$/
 
 export type FileKind = 'db' | 'changes' | 'keys'
 
-export function fileName(number: number, time: number, kind: FileKind): string {
-  const stamp = new Date(time).toISOString().replace(/[-:]|\.\d+/g, '')
-  return `${String(number).padStart(8, '0')}-${stamp}.${kind}`
+export function fileName(sequenceNumber: number, timeMs: number, kind: FileKind): string {
+  const timestamp = new Date(timeMs).toISOString().replace(/[-:]|\.\d+/g, '')
+  return `${String(sequenceNumber).padStart(8, '0')}-${timestamp}.${kind}`
 }
 
 /** Undefined for the name of something else. */
-export function numberOf(name: string): number | undefined {
-  const [, digits] = pattern.exec(name) ?? []
+export function sequenceNumberOf(name: string): number | undefined {
+  const [, digits] = fileNamePattern.exec(name) ?? []
   return digits === undefined ? undefined : Number(digits)
 }
 
-export function kindOf(name: string): FileKind | undefined {
-  const [, , kind, keys = kind] = pattern.exec(name) ?? []
+export function fileKindOf(name: string): FileKind | undefined {
+  const [, , kind, keys = kind] = fileNamePattern.exec(name) ?? []
   return keys as FileKind | undefined
 }
 
 /** The file with the keys of another one. */
-export const keysName = (name: string): string => `${name}.keys`
+export const indexFileName = (name: string): string => `${name}.keys`
 
 /** The other one; of any other file its own name. */
-export const indexedName = (name: string): string => name.replace(/\.keys$/, '')
+export const indexedFileName = (name: string): string => name.replace(/\.keys$/, '')
 
-export const nextNumber = (files: readonly StoredFile[]): number =>
-  1 + Math.max(0, ...files.map(({ name }) => numberOf(name) ?? 0))
+export const nextSequenceNumber = (files: readonly StoredFile[]): number =>
+  1 + Math.max(0, ...files.map(({ name }) => sequenceNumberOf(name) ?? 0))

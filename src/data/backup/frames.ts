@@ -9,17 +9,17 @@ import assert from 'node:assert'
 import type { FileHandle } from '../../platform/files.js'
 import { crc32c } from '../../storage/crc32c.js'
 import { CorruptionError } from '../../storage/errors.js'
-import { missingIn } from './objects.js'
+import { missingFileText } from './bucket-layout.js'
 
 export const frameKind = {
   /** JSON: what the file continues. The first frame, and only that. */
-  begin: 0x42,
+  header: 0x42,
   /** Records of the `key` bucket. Its last revision is complete. */
   changes: 0x43,
   /** The same, and more of the last revision may follow. */
-  part: 0x50,
+  partialChanges: 0x50,
   /** At this time the cluster was at that revision. */
-  heard: 0x48,
+  sample: 0x48,
   /** Seconds that leases were granted for. */
   leases: 0x4c,
   /** Keys in order, and where they stand: key-index.ts. */
@@ -36,35 +36,35 @@ export interface Frame {
   readonly to: number
 }
 
-export const frameHeadSize = 15
+export const frameHeaderSize = 15
 /** Size and checksum, which neither of them covers. */
-const outsideSize = 8
+const framePrefixSize = 8
 
 export function encodeFrame(kind: number, time: number, content: readonly Uint8Array[]): Buffer[] {
   const size = content.reduce((sum, { length }) => sum + length, 0)
-  const head = Buffer.allocUnsafe(frameHeadSize)
-  const sized = size + frameHeadSize - outsideSize
-  assert(sized < 2 ** 32, `frame of ${size} bytes`)
-  head.writeUInt32LE(sized, 0)
-  head[outsideSize] = kind
-  head.writeUIntLE(Math.max(0, Math.floor(time)), outsideSize + 1, 6)
-  let crc = crc32c(head.subarray(outsideSize))
+  const header = Buffer.allocUnsafe(frameHeaderSize)
+  const sizeField = size + frameHeaderSize - framePrefixSize
+  assert(sizeField < 2 ** 32, `frame of ${size} bytes`)
+  header.writeUInt32LE(sizeField, 0)
+  header[framePrefixSize] = kind
+  header.writeUIntLE(Math.max(0, Math.floor(time)), framePrefixSize + 1, 6)
+  let crc = crc32c(header.subarray(framePrefixSize))
   for (const part of content) crc = crc32c(part, crc)
-  head.writeUInt32LE(crc, 4)
-  return [head, ...content.map((part) => Buffer.from(part.buffer, part.byteOffset, part.length))]
+  header.writeUInt32LE(crc, 4)
+  return [header, ...content.map((part) => Buffer.from(part.buffer, part.byteOffset, part.length))]
 }
 
 /** Whole frames that were read together. */
-export interface Piece {
+export interface FrameChunk {
   readonly bytes: Buffer
   /** Of the first byte, in the file. */
   readonly position: number
   readonly frames: readonly Frame[]
 }
 
-const pieceSizeDefault = 1024 * 1024
+const defaultChunkSize = 1024 * 1024
 
-export interface Span {
+export interface ReadFramesOptions {
   /** Path for messages. */
   file: string
   /** Up to here every frame must be right; undefined: up to the first one that is not. */
@@ -72,33 +72,35 @@ export interface Span {
   /** Where a frame begins; the first byte if it is left out. */
   start?: number | undefined
   /** Bytes to read at a time. */
-  pieceSize?: number
+  chunkSize?: number
 }
 
 /** Reads a file from there to its end. Throws CorruptionError. */
-export async function* readPieces(
+export async function* readFrameChunks(
   handle: FileHandle,
-  { file, end, start = 0, pieceSize = pieceSizeDefault }: Span,
-): AsyncGenerator<Piece, void, undefined> {
+  { file, end, start = 0, chunkSize = defaultChunkSize }: ReadFramesOptions,
+): AsyncGenerator<FrameChunk, void, undefined> {
   const size = await handle.size()
   if (end !== undefined && end > size) {
     throw new CorruptionError('backup', {
-      ...{ file, offset: size, expected: `${end} bytes` },
-      found: `the end after ${size}, and the rest ${missingIn(file)}`,
+      file,
+      offset: size,
+      expected: `${end} bytes`,
+      found: `the end after ${size}, and the rest ${missingFileText(file)}`,
     })
   }
   const limit = end ?? size
-  let wanted = pieceSize
+  let readSize = chunkSize
   for (let position = start; position < limit; ) {
-    const bytes = Buffer.allocUnsafeSlow(Math.min(wanted, limit - position))
+    const bytes = Buffer.allocUnsafeSlow(Math.min(readSize, limit - position))
     const filled = bytes.subarray(0, await handle.read(bytes, position))
-    const { frames, to, needed } = framesIn(filled)
-    wanted = pieceSize
+    const { frames, to, needed } = parseFrames(filled)
+    readSize = chunkSize
     if (frames.length > 0) {
       yield { bytes: filled, position, frames }
       position += to
     } else if (needed !== undefined && needed > filled.length && position + needed <= limit) {
-      wanted = needed
+      readSize = needed
     } else if (end === undefined) return
     else {
       const expected = 'a frame with its checksum'
@@ -114,7 +116,7 @@ export async function readFrame(
 ): Promise<Buffer> {
   const bytes = Buffer.allocUnsafeSlow(Math.max(0, to - from))
   const filled = bytes.subarray(0, await handle.read(bytes, from))
-  const { frames, to: end } = framesIn(filled)
+  const { frames, to: end } = parseFrames(filled)
   const [frame] = frames
   if (frame?.kind === kind && frame.to === bytes.length && end === frame.to) {
     return bytes.subarray(frame.from, frame.to)
@@ -124,18 +126,18 @@ export async function readFrame(
 }
 
 /** Frames from the first byte on, where they end, and what the next one needs, if it says so. */
-function framesIn(bytes: Buffer): { frames: Frame[]; to: number; needed: number | undefined } {
+function parseFrames(bytes: Buffer): { frames: Frame[]; to: number; needed: number | undefined } {
   const frames: Frame[] = []
-  let at = 0
-  while (at + frameHeadSize <= bytes.length) {
-    const inside = at + outsideSize
-    const to = inside + bytes.readUInt32LE(at)
-    if (to < at + frameHeadSize) break
-    if (to > bytes.length) return { frames, to: at, needed: to - at }
-    if (crc32c(bytes.subarray(inside, to)) !== bytes.readUInt32LE(at + 4)) break
-    const time = bytes.readUIntLE(inside + 1, 6)
-    frames.push({ kind: bytes[inside] ?? 0, time, from: at + frameHeadSize, to })
-    at = to
+  let offset = 0
+  while (offset + frameHeaderSize <= bytes.length) {
+    const bodyStart = offset + framePrefixSize
+    const to = bodyStart + bytes.readUInt32LE(offset)
+    if (to < offset + frameHeaderSize) break
+    if (to > bytes.length) return { frames, to: offset, needed: to - offset }
+    if (crc32c(bytes.subarray(bodyStart, to)) !== bytes.readUInt32LE(offset + 4)) break
+    const time = bytes.readUIntLE(bodyStart + 1, 6)
+    frames.push({ kind: bytes[bodyStart] ?? 0, time, from: offset + frameHeaderSize, to })
+    offset = to
   }
-  return { frames, to: at, needed: undefined }
+  return { frames, to: offset, needed: undefined }
 }

@@ -10,25 +10,25 @@
 // when all else is there. Whoever finds no index, a part of one, or one of another size reads the
 // file itself, which says the same.
 import type { FileHandle } from '../../platform/files.js'
-import type { RecordBlock } from '../snapshot/history.js'
 import type { Interval } from '../snapshot/interval.js'
-import { encodeKeys, KeyBlock } from '../snapshot/key-block.js'
-import { addBlock } from '../snapshot/key-reader.js'
+import { encodeKeyBlock, KeyBlock } from '../snapshot/key-block.js'
+import type { RecordBlock } from '../snapshot/key-bucket.js'
+import { addBlockToWindow } from '../snapshot/key-reader.js'
 import { KeyWindow } from '../snapshot/key-window.js'
-import { BrokenListError, type KeyList } from '../snapshot/newest.js'
+import { BrokenListError, type KeyList } from '../snapshot/merge-key-lists.js'
 import { openRecords } from '../snapshot/records.js'
-import type { Finished } from './chain.js'
-import { keysName, kindOf } from './file-names.js'
-import { encodeFrame, frameHeadSize, frameKind, readFrame } from './frames.js'
+import type { FinishedFile } from './chain.js'
+import { fileKindOf, indexFileName } from './file-names.js'
+import { encodeFrame, frameHeaderSize, frameKind, readFrame } from './frames.js'
 import { changeBlocks } from './records.js'
-import type { GrowingFile, Store } from './store.js'
+import type { AppendOnlyFile, Store } from './store.js'
 
 /** For each table. Most files of changes fit into one, and it is sorted in 20 MB. */
-const tableRecordsDefault = 400_000
+const defaultTableRecords = 400_000
 /** Of the file, for each table: its keys have to fit into memory, too. */
-const tableBytesMax = 96 * 1024 * 1024
-const keysMax = 1024
-const endSize = frameHeadSize + 8
+const maxTableBytes = 96 * 1024 * 1024
+const keysPerFrame = 1024
+const endFrameSize = frameHeaderSize + 8
 /** Raised when older readers would get something wrong. They do without the index. */
 const format = 1
 
@@ -43,24 +43,24 @@ interface StoredIndexDirectory {
 }
 
 /** A frame of keys. */
-interface Part {
+interface KeyFrame {
   readonly from: number
   readonly to: number
   readonly first: Buffer
 }
 
-interface Tables {
-  readonly tables: readonly (readonly Part[])[]
+interface IndexDirectory {
+  readonly tables: readonly (readonly KeyFrame[])[]
   readonly tableRecords: number
 }
 
 export class KeyIndex {
   readonly #handle: FileHandle
   readonly #file: string
-  readonly #tables: readonly (readonly Part[])[]
+  readonly #tables: readonly (readonly KeyFrame[])[]
   readonly #tableRecords: number
 
-  constructor(file: string, handle: FileHandle, { tables, tableRecords }: Tables) {
+  constructor(file: string, handle: FileHandle, { tables, tableRecords }: IndexDirectory) {
     this.#file = file
     this.#handle = handle
     this.#tables = tables
@@ -68,21 +68,21 @@ export class KeyIndex {
   }
 
   /** `place` is what the first byte of the file counts as. */
-  lists(place: number): KeyList[] {
-    return this.#tables.map((parts) => {
-      let known: { part: Part; block: KeyBlock } | undefined
-      const blockOf = async (part: Part): Promise<KeyBlock> => {
+  lists(baseOffset: number): KeyList[] {
+    return this.#tables.map((frames) => {
+      let cached: { part: KeyFrame; block: KeyBlock } | undefined
+      const loadBlock = async (frame: KeyFrame): Promise<KeyBlock> => {
         // Single keys are often asked for in their order.
-        if (known?.part === part) return known.block.again()
-        const block = new KeyBlock(await this.#content(part), place)
-        known = { part, block }
-        return block.again()
+        if (cached?.part === frame) return cached.block.clone()
+        const block = new KeyBlock(await this.#readKeys(frame), baseOffset)
+        cached = { part: frame, block }
+        return block.clone()
       }
       return async function* ({ from, end }: Interval) {
-        for (let at = partWith(parts, from); at < parts.length; at++) {
-          const part = parts[at] as Part
-          if (end !== undefined && Buffer.compare(part.first, end) >= 0) return
-          yield await blockOf(part)
+        for (let index = findFrame(frames, from); index < frames.length; index++) {
+          const frame = frames[index] as KeyFrame
+          if (end !== undefined && Buffer.compare(frame.first, end) >= 0) return
+          yield await loadBlock(frame)
         }
       }
     })
@@ -92,7 +92,7 @@ export class KeyIndex {
   async *keys(interval: Interval): AsyncGenerator<string, void, undefined> {
     for (const list of this.lists(0)) {
       for await (const block of list(interval)) {
-        for (let isThere = block.enter(interval); isThere; isThere = block.next()) {
+        for (let hasKey = block.seek(interval); hasKey; hasKey = block.next()) {
           yield block.bytes.toString('latin1', block.keyStart, block.keyEnd)
         }
       }
@@ -100,36 +100,36 @@ export class KeyIndex {
   }
 
   /** Reads all of it, and the file that it is of. Throws CorruptionError. */
-  async fits(store: Store, finished: Finished): Promise<boolean> {
-    const parts = this.#tables.flat()
-    for await (const { content } of keysOf(store, finished, this.#tableRecords)) {
-      const part = parts.shift()
-      if (part === undefined || !content.equals(await this.#read(part))) return false
+  async matches(store: Store, finished: FinishedFile): Promise<boolean> {
+    const frames = this.#tables.flat()
+    for await (const { content } of buildKeyFrames(store, finished, this.#tableRecords)) {
+      const frame = frames.shift()
+      if (frame === undefined || !content.equals(await this.#readFrame(frame))) return false
     }
-    return parts.length === 0
+    return frames.length === 0
   }
 
   close(): Promise<void> {
     return this.#handle.close()
   }
 
-  #content(part: Part): Promise<Buffer> {
-    return this.#read(part).catch((error) => {
+  #readKeys(frame: KeyFrame): Promise<Buffer> {
+    return this.#readFrame(frame).catch((error) => {
       throw new BrokenListError(error.message, { cause: error })
     })
   }
 
-  #read({ from, to }: Part): Promise<Buffer> {
+  #readFrame({ from, to }: KeyFrame): Promise<Buffer> {
     return readFrame(this.#handle, { file: this.#file, from, to, kind: frameKind.keys })
   }
 }
 
 /** Where the key stands, if it is there. */
-function partWith(parts: readonly Part[], key: Buffer): number {
-  let [low, high] = [0, parts.length - 1]
+function findFrame(frames: readonly KeyFrame[], key: Buffer): number {
+  let [low, high] = [0, frames.length - 1]
   while (low < high) {
     const middle = (low + high + 1) >>> 1
-    if (Buffer.compare((parts[middle] as Part).first, key) > 0) high = middle - 1
+    if (Buffer.compare((frames[middle] as KeyFrame).first, key) > 0) high = middle - 1
     else low = middle
   }
   return low
@@ -138,23 +138,28 @@ function partWith(parts: readonly Part[], key: Buffer): number {
 /** Undefined: there is none that fits. */
 export async function openIndex(
   store: Store,
-  { name, size }: Finished,
+  { name, size }: FinishedFile,
 ): Promise<KeyIndex | undefined> {
-  const file = `${store.name}/${keysName(name)}`
-  const handle = await store.open(keysName(name)).catch(() => undefined)
+  const file = `${store.name}/${indexFileName(name)}`
+  const handle = await store.open(indexFileName(name)).catch(() => undefined)
   if (handle === undefined) return undefined
-  const tables = await tablesIn(handle, { file, size }).catch(() => undefined)
+  const tables = await readDirectory(handle, { file, size }).catch(() => undefined)
   if (tables !== undefined) return new KeyIndex(file, handle, tables)
   await handle.close()
   return undefined
 }
 
-async function tablesIn(
+async function readDirectory(
   handle: FileHandle,
   { file, size }: { file: string; size: number },
-): Promise<Tables | undefined> {
-  const to = (await handle.size()) - endSize
-  const end = await readFrame(handle, { file, from: to, to: to + endSize, kind: frameKind.end })
+): Promise<IndexDirectory | undefined> {
+  const to = (await handle.size()) - endFrameSize
+  const end = await readFrame(handle, {
+    file,
+    from: to,
+    to: to + endFrameSize,
+    kind: frameKind.end,
+  })
   const from = Number(end.readBigInt64LE())
   const content = await readFrame(handle, { file, from, to, kind: frameKind.directory })
   const directory: StoredIndexDirectory = JSON.parse(content.toString())
@@ -169,9 +174,9 @@ async function tablesIn(
   return { tables, tableRecords: directory.tableRecords }
 }
 
-interface Writing {
+interface WriteIndexOptions {
   /** Where the file is read. */
-  from: Store
+  readStore: Store
   signal: AbortSignal
   tableRecords?: number
 }
@@ -179,13 +184,13 @@ interface Writing {
 /** Unless there is one. */
 export async function writeIndex(
   store: Store,
-  finished: Finished,
-  writing: Writing,
+  finished: FinishedFile,
+  options: WriteIndexOptions,
 ): Promise<void> {
-  const { from } = writing
-  const known = await openIndex(from, finished)
-  if (known !== undefined) return known.close()
-  const name = keysName(finished.name)
+  const { readStore } = options
+  const existing = await openIndex(readStore, finished)
+  if (existing !== undefined) return existing.close()
+  const name = indexFileName(finished.name)
   const file = await store.create(name).catch(async (error) => {
     if (error.code !== 'EEXIST') throw error
     // A follower was killed while it wrote this one.
@@ -193,7 +198,7 @@ export async function writeIndex(
     return store.create(name)
   })
   try {
-    await fill(file, finished, writing)
+    await writeIndexFrames(file, finished, options)
     await file.close()
   } catch (error) {
     await file.close().catch(() => {})
@@ -202,13 +207,17 @@ export async function writeIndex(
   }
 }
 
-async function fill(
-  file: GrowingFile,
-  finished: Finished,
-  { from, signal, tableRecords = tableRecordsDefault }: Writing,
+async function writeIndexFrames(
+  file: AppendOnlyFile,
+  finished: FinishedFile,
+  { readStore, signal, tableRecords = defaultTableRecords }: WriteIndexOptions,
 ): Promise<void> {
   const tables: [number, string][][] = []
-  for await (const { content, first, isNewTable } of keysOf(from, finished, tableRecords)) {
+  for await (const { content, first, isNewTable } of buildKeyFrames(
+    readStore,
+    finished,
+    tableRecords,
+  )) {
     signal.throwIfAborted()
     if (isNewTable) tables.push([])
     tables.at(-1)?.push([file.size, first.toString('latin1')])
@@ -224,55 +233,55 @@ async function fill(
   await file.sync()
 }
 
-interface Keys {
+interface EncodedKeyFrame {
   readonly content: Buffer
   readonly first: Buffer
   readonly isNewTable: boolean
 }
 
 /** What the index of a file has to say. */
-async function* keysOf(
+async function* buildKeyFrames(
   store: Store,
-  finished: Finished,
+  finished: FinishedFile,
   tableRecords: number,
-): AsyncGenerator<Keys, void, undefined> {
+): AsyncGenerator<EncodedKeyFrame, void, undefined> {
   const records = { file: `${store.name}/${finished.name}` }
   let window: KeyWindow | undefined
   let [bytesLeft, recordsLeft] = [0, 0]
-  for await (const block of blocksOf(store, finished)) {
+  for await (const block of readRecordBlocks(store, finished)) {
     const { count, bytes } = block
     if (window === undefined || bytes.length > bytesLeft || count > recordsLeft) {
-      if (window !== undefined) yield* keysIn(window)
-      bytesLeft = Math.max(Math.min(tableBytesMax, finished.size), bytes.length)
+      if (window !== undefined) yield* encodeTable(window)
+      bytesLeft = Math.max(Math.min(maxTableBytes, finished.size), bytes.length)
       recordsLeft = Math.max(tableRecords, count)
-      const room = { bytesMax: bytesLeft, recordsMax: recordsLeft, keepsDeleted: true }
-      window = new KeyWindow({ from: Buffer.alloc(0), end: undefined }, room)
+      const limits = { bytesMax: bytesLeft, recordsMax: recordsLeft, keepsDeleted: true }
+      window = new KeyWindow({ from: Buffer.alloc(0), end: undefined }, limits)
     }
     bytesLeft -= bytes.length
     recordsLeft -= count
-    addBlock(window, block, { records, revision: Number.POSITIVE_INFINITY, withSums: true })
+    addBlockToWindow(window, block, { records, revision: Number.POSITIVE_INFINITY, withSums: true })
   }
-  if (window !== undefined) yield* keysIn(window)
+  if (window !== undefined) yield* encodeTable(window)
 }
 
-function* keysIn(window: KeyWindow): Generator<Keys, void, undefined> {
+function* encodeTable(window: KeyWindow): Generator<EncodedKeyFrame, void, undefined> {
   let isNewTable = true
-  for (let at = 0; at < window.size; at += keysMax) {
-    const placed = window.slice(at, Math.min(at + keysMax, window.size))
-    const [first] = placed
+  for (let index = 0; index < window.size; index += keysPerFrame) {
+    const entries = window.slice(index, Math.min(index + keysPerFrame, window.size))
+    const [first] = entries
     // All of them may be outdated.
     if (first === undefined) continue
-    yield { content: encodeKeys(placed), first: first.pair.key, isNewTable }
+    yield { content: encodeKeyBlock(entries), first: first.pair.key, isNewTable }
     isNewTable = false
   }
 }
 
-async function* blocksOf(
+async function* readRecordBlocks(
   store: Store,
-  { name, size }: Finished,
+  { name, size }: FinishedFile,
 ): AsyncGenerator<RecordBlock, void, undefined> {
-  if (kindOf(name) !== 'db') {
-    yield* changeBlocks(store, { name, end: size }, { after: 0, place: 0 })
+  if (fileKindOf(name) !== 'db') {
+    yield* changeBlocks(store, { name, end: size }, { after: 0, baseOffset: 0 })
     return
   }
   const files = { open: () => store.open(name) }

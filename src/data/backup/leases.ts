@@ -4,15 +4,15 @@
 //     id:i64  seconds:u64          again and again
 import { type Frame, frameKind } from './frames.js'
 
-const leaseSize = 16
+const leaseEntrySize = 16
 
 export function encodeLeases(ttls: ReadonlyMap<bigint, number>): Buffer {
-  const content = Buffer.allocUnsafe(leaseSize * ttls.size)
-  let at = 0
+  const content = Buffer.allocUnsafe(leaseEntrySize * ttls.size)
+  let offset = 0
   for (const [id, ttlSeconds] of ttls) {
-    content.writeBigInt64LE(id, at)
-    content.writeBigInt64LE(BigInt(ttlSeconds), at + 8)
-    at += leaseSize
+    content.writeBigInt64LE(id, offset)
+    content.writeBigInt64LE(BigInt(ttlSeconds), offset + 8)
+    offset += leaseEntrySize
   }
   return content
 }
@@ -24,7 +24,7 @@ export function addLeases(
   ttls: Map<bigint, number>,
 ): void {
   if (kind !== frameKind.leases) return
-  for (let at = from; at < to; at += leaseSize) {
-    ttls.set(bytes.readBigInt64LE(at), Number(bytes.readBigInt64LE(at + 8)))
+  for (let offset = from; offset < to; offset += leaseEntrySize) {
+    ttls.set(bytes.readBigInt64LE(offset), Number(bytes.readBigInt64LE(offset + 8)))
   }
 }

@@ -5,81 +5,87 @@
 import path from 'node:path'
 import { pause } from '../../connection/retry.js'
 import type { Files } from '../../platform/files.js'
-import { takeLock, thisProcess } from '../../storage/dir-lock.js'
+import { acquireLock, currentProcessOwner } from '../../storage/dir-lock.js'
 import { DataDirError } from '../../storage/errors.js'
 import type { Bucket } from '../s3/bucket.js'
-import { bucketPlace } from '../s3/place.js'
-import { kindOf } from './file-names.js'
-import type { Uploading } from './growing-object.js'
-import type { Surroundings } from './place.js'
+import { parseS3Location } from '../s3/location.js'
+import { fileKindOf } from './file-names.js'
+import type { StoreDeps } from './open-store.js'
+import type { UploadOptions } from './segment-uploader.js'
 import { folderStore, type Store } from './store.js'
 
-const lockName = 'follow.lock'
+const lockFileName = 'follow.lock'
 
 /** Nobody may write here. */
 export class FolderError extends Error {
   override readonly name = 'FolderError'
 }
 
-export interface Locked {
+export interface LockedStore {
   readonly store: Store
   unlock(): Promise<void>
 }
 
 /** For whoever writes changes. What has other files in it is none of ours. */
-export async function lockedStore(
-  place: string,
-  { files, bucket }: Surroundings,
-  uploading: Uploading,
-): Promise<Locked> {
-  const found = bucketPlace(place)
-  if (found === undefined) return lockedFolder(place, files)
-  return lockedBucket(await bucket(found.bucket, found.endpoint), found.name, uploading)
+export async function lockStore(
+  location: string,
+  { files, bucket }: StoreDeps,
+  uploadOptions: UploadOptions,
+): Promise<LockedStore> {
+  const bucketLocation = parseS3Location(location)
+  if (bucketLocation === undefined) return lockFolder(location, files)
+  return lockBucket(
+    await bucket(bucketLocation.bucket, bucketLocation.endpoint),
+    bucketLocation.name,
+    uploadOptions,
+  )
 }
 
 /** Makes the folder if it is not there. */
-export async function lockedFolder(folder: string, files: Files): Promise<Locked> {
+export async function lockFolder(folder: string, files: Files): Promise<LockedStore> {
   await files.makeDir(folder)
-  checkOwner(folder, await files.list(folder))
-  const owner = await thisProcess(files)
-  const unlock = await takeLock(path.join(folder, lockName), owner, files).catch((error) => {
+  checkIsBackupOrEmpty(folder, await files.list(folder))
+  const owner = await currentProcessOwner(files)
+  const unlock = await acquireLock(path.join(folder, lockFileName), owner, files).catch((error) => {
     if (!(error instanceof DataDirError)) throw error
-    const [who = 'another process'] = /process \d+/.exec(error.message) ?? []
-    throw new FolderError(`${folder} is written by ${who} already`, { cause: error })
+    const [holder = 'another process'] = /process \d+/.exec(error.message) ?? []
+    throw new FolderError(`${folder} is written by ${holder} already`, { cause: error })
   })
   return { store: folderStore(folder, files), unlock }
 }
 
-function checkOwner(place: string, names: readonly string[]): void {
-  const isOurs = names.some((name) => name.startsWith('follow.') || kindOf(name) !== undefined)
-  if (isOurs || names.length === 0) return
-  throw new FolderError(`${place} has other files, such as ${names[0]}: name an empty folder`)
+function checkIsBackupOrEmpty(location: string, names: readonly string[]): void {
+  const isBackup = names.some(
+    (name) => name.startsWith('follow.') || fileKindOf(name) !== undefined,
+  )
+  if (isBackup || names.length === 0) return
+  throw new FolderError(`${location} has other files, such as ${names[0]}: name an empty folder`)
 }
 
 /** Longer than a follower is silent, if its bucket answers. */
-const silenceMs = (everyMs: number): number => 2 * everyMs + 2000
+const livenessWaitMs = (uploadIntervalMs: number): number => 2 * uploadIntervalMs + 2000
 
-export async function lockedBucket(
+export async function lockBucket(
   bucket: Bucket,
   prefix: string,
-  uploading: Uploading,
-): Promise<Locked> {
+  uploadOptions: UploadOptions,
+): Promise<LockedStore> {
   const { BucketStore } = await import('./bucket-store.js')
-  const store = new BucketStore(bucket, prefix, uploading)
-  checkOwner(
+  const store = new BucketStore(bucket, prefix, uploadOptions)
+  checkIsBackupOrEmpty(
     store.name,
     (await store.list()).map((file) => file.name),
   )
-  const end = await store.openEnd()
-  if (end !== undefined) {
-    const waitMs = silenceMs(uploading.everyMs)
-    const doubt = 'the last follower did not say that it has stopped'
-    uploading.tell(`${doubt}: looks for ${Math.ceil(waitMs / 1000)} s whether it still writes`)
-    await pause(uploading, waitMs, { signal: uploading.signal })
-    if ((await store.openEnd()) !== end) {
+  const nextPart = await store.nextPartName()
+  if (nextPart !== undefined) {
+    const waitMs = livenessWaitMs(uploadOptions.intervalMs)
+    const reason = 'the last follower did not say that it has stopped'
+    uploadOptions.log(`${reason}: looks for ${Math.ceil(waitMs / 1000)} s whether it still writes`)
+    await pause(uploadOptions, waitMs, { signal: uploadOptions.signal })
+    if ((await store.nextPartName()) !== nextPart) {
       throw new FolderError(`${store.name} is written by another follower already`)
     }
   }
-  await store.tidy()
+  await store.cleanUp()
   return { store, unlock: () => store.close() }
 }

@@ -2,16 +2,16 @@
 
 import type { FileHandle } from '../../platform/files.js'
 import type { Bucket } from '../s3/bucket.js'
-import type { StoredParts } from './objects.js'
+import type { BucketFile } from './bucket-layout.js'
 
 /** The first look is often the only one. Whoever reads on gets more with each request. */
-const aheadMin = 16 * 1024
-const aheadMax = 8 * 1024 * 1024
-const aheadGrowth = 4
+const minReadAheadBytes = 16 * 1024
+const maxReadAheadBytes = 8 * 1024 * 1024
+const readAheadGrowth = 4
 /** Pieces that are kept, for whoever goes back and forth. */
-const piecesMax = 8
+const maxCachedChunks = 8
 
-interface Piece {
+interface Chunk {
   readonly from: number
   readonly bytes: Buffer
 }
@@ -19,61 +19,65 @@ interface Piece {
 /** `look` finds the parts of the file as they are now. */
 export class ObjectReader implements FileHandle {
   readonly #bucket: Bucket
-  readonly #look: () => Promise<StoredParts>
-  #file: StoredParts
+  readonly #reload: () => Promise<BucketFile>
+  #file: BucketFile
   /** The last one that was read comes first. */
-  #pieces: Piece[] = []
-  #ahead = aheadMin
+  #chunks: Chunk[] = []
+  #readAheadBytes = minReadAheadBytes
 
-  constructor(bucket: Bucket, file: StoredParts, look: () => Promise<StoredParts>) {
+  constructor(bucket: Bucket, file: BucketFile, reload: () => Promise<BucketFile>) {
     this.#bucket = bucket
     this.#file = file
-    this.#look = look
+    this.#reload = reload
   }
 
   async read(buffer: Uint8Array, position: number): Promise<number> {
     const end = Math.min(position + buffer.length, this.#file.size)
-    let at = position
-    while (at < end) {
-      const known = this.#pieces.find(({ from, bytes }) => from <= at && at < from + bytes.length)
-      const { from, bytes } = known ?? (await this.#fetch(at, end - at))
-      const part = bytes.subarray(at - from, end - from)
+    let offset = position
+    while (offset < end) {
+      const cached = this.#chunks.find(
+        ({ from, bytes }) => from <= offset && offset < from + bytes.length,
+      )
+      const { from, bytes } = cached ?? (await this.#fetch(offset, end - offset))
+      const part = bytes.subarray(offset - from, end - from)
       if (part.length === 0) break
-      buffer.set(part, at - position)
-      at += part.length
+      buffer.set(part, offset - position)
+      offset += part.length
     }
-    return Math.max(at - position, 0)
+    return Math.max(offset - position, 0)
   }
 
-  async #fetch(at: number, wanted: number): Promise<Piece> {
-    const [last] = this.#pieces
-    const isNext = last !== undefined && last.from + last.bytes.length === at
-    this.#ahead = isNext ? Math.min(this.#ahead * aheadGrowth, aheadMax) : aheadMin
-    const to = at + Math.max(wanted, this.#ahead)
-    const bytes = await this.#bytes(at, to).catch(async (error) => {
+  async #fetch(offset: number, length: number): Promise<Chunk> {
+    const [last] = this.#chunks
+    const isSequential = last !== undefined && last.from + last.bytes.length === offset
+    this.#readAheadBytes = isSequential
+      ? Math.min(this.#readAheadBytes * readAheadGrowth, maxReadAheadBytes)
+      : minReadAheadBytes
+    const to = offset + Math.max(length, this.#readAheadBytes)
+    const bytes = await this.#readRange(offset, to).catch(async (error) => {
       if (error.code !== 'ENOENT') throw error
       // Parts were merged meanwhile. What was merged is there before they go.
-      this.#file = await this.#look()
-      return this.#bytes(at, to)
+      this.#file = await this.#reload()
+      return this.#readRange(offset, to)
     })
-    const piece = { from: at, bytes }
+    const chunk = { from: offset, bytes }
     // Whoever reads in order does not come back.
-    const others = this.#pieces.slice(isNext ? 1 : 0, piecesMax - 1)
-    this.#pieces = [piece, ...others]
-    return piece
+    const others = this.#chunks.slice(isSequential ? 1 : 0, maxCachedChunks - 1)
+    this.#chunks = [chunk, ...others]
+    return chunk
   }
 
   /** From as many parts as it takes, at once. */
-  async #bytes(from: number, to: number): Promise<Buffer> {
-    const pieces: Promise<Buffer>[] = []
-    let at = from
+  async #readRange(from: number, to: number): Promise<Buffer> {
+    const reads: Promise<Buffer>[] = []
+    let offset = from
     for (const { object, start, size } of this.#file.parts) {
       const end = Math.min(start + size, to)
-      if (start > at || end <= at) continue
-      pieces.push(this.#bucket.read(object, at - start, end - start))
-      at = end
+      if (start > offset || end <= offset) continue
+      reads.push(this.#bucket.read(object, offset - start, end - start))
+      offset = end
     }
-    return Buffer.concat(await Promise.all(pieces))
+    return Buffer.concat(await Promise.all(reads))
   }
 
   async size(): Promise<number> {
@@ -84,7 +88,7 @@ export class ObjectReader implements FileHandle {
   async sync(): Promise<void> {}
 
   async close(): Promise<void> {
-    this.#pieces = []
+    this.#chunks = []
   }
 
   [Symbol.asyncDispose](): Promise<void> {

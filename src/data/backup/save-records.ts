@@ -8,7 +8,7 @@
 import path from 'node:path'
 import type { Files } from '../../platform/files.js'
 import { readVarint64 } from '../../protocol/etcd/varint.js'
-import { fieldAt, pairTag } from '../../protocol/etcd/wire.js'
+import { keyValueTag, locateField } from '../../protocol/etcd/wire.js'
 import type { Database } from '../../storage/bbolt/reader.js'
 import { type BucketStream, createDatabase, type Item } from '../../storage/bbolt/writer.js'
 import {
@@ -19,11 +19,11 @@ import {
   metaKey,
 } from '../../storage/schema.js'
 import { readDigest } from '../snapshot/digest.js'
-import { keyAt, type RecordBlock, revisionAt } from '../snapshot/history.js'
+import { keyAt, type RecordBlock, revisionAt } from '../snapshot/key-bucket.js'
 import { KeyTable } from '../snapshot/key-table.js'
-import { type Records, ttlsIn } from '../snapshot/records.js'
+import { type Records, readLeaseTtls } from '../snapshot/records.js'
 
-export interface SavedRecords {
+export interface SnapshotContents {
   records: Records
   /** The last one that is wanted. */
   revision: number
@@ -34,19 +34,19 @@ export interface SavedRecords {
 }
 
 /** Of leases that had gone before anybody could ask for it. */
-const ttlSecondsDefault = 60
+const defaultTtlSeconds = 60
 
 /** The file is there when all of it is on disk, and not before. */
 export async function saveRecords(
   target: string,
-  saved: SavedRecords,
+  contents: SnapshotContents,
   { files }: { files: Files },
 ): Promise<void> {
-  const part = `${target}.part`
-  await files.remove(part)
+  const tempPath = `${target}.part`
+  await files.remove(tempPath)
   try {
-    await createDatabase(part, bucketsOf(saved), { files })
-    const handle = await files.open(part, 'write')
+    await createDatabase(tempPath, bucketStreams(contents), { files })
+    const handle = await files.open(tempPath, 'write')
     try {
       const { computed, contentBytes } = await readDigest(handle)
       await handle.write([computed], contentBytes)
@@ -54,81 +54,84 @@ export async function saveRecords(
     } finally {
       await handle.close()
     }
-    await files.rename(part, target)
+    await files.rename(tempPath, target)
     await files.syncDir(path.dirname(target))
   } catch (error) {
-    await files.remove(part)
+    await files.remove(tempPath)
     throw error
   }
 }
 
-function bucketsOf(saved: SavedRecords): BucketStream[] {
-  const { settings } = saved
+function bucketStreams(contents: SnapshotContents): BucketStream[] {
+  const { settings } = contents
   const leases = new Set<bigint>()
-  const own: Readonly<Record<string, () => AsyncIterable<Iterable<Item>>>> = {
-    alarm: () => none(),
-    key: () => keptItems(saved, leases),
-    lease: () => leaseItems(saved, leases),
-    meta: () => metaItems(saved),
+  const generators: Readonly<Record<string, () => AsyncIterable<Iterable<Item>>>> = {
+    alarm: () => noItems(),
+    key: () => keyItems(contents, leases),
+    lease: () => leaseItems(contents, leases),
+    meta: () => metaItems(contents),
   }
-  return bucketNames.map((name) => ({ name, batches: own[name]?.() ?? settings.leaves(name) }))
+  return bucketNames.map((name) => ({
+    name,
+    batches: generators[name]?.() ?? settings.leaves(name),
+  }))
 }
 
-async function* none(): AsyncGenerator<Item[]> {}
+async function* noItems(): AsyncGenerator<Item[]> {}
 
 /** What a compaction leaves, up to the revision. Notes the leases of what it leaves. */
-async function* keptItems(saved: SavedRecords, leases: Set<bigint>): AsyncGenerator<Item[]> {
-  const { records, revision, compactRevision } = saved
-  const latest = await latestAt(records, Math.min(compactRevision, revision))
+async function* keyItems(contents: SnapshotContents, leases: Set<bigint>): AsyncGenerator<Item[]> {
+  const { records, revision, compactRevision } = contents
+  const latest = await latestOrdinals(records, Math.min(compactRevision, revision))
   let ordinal = 0
   for await (const block of records.blocks()) {
     const items: Item[] = []
-    for (let at = 0; at < block.count; at++) {
-      const { main } = revisionAt(records, block, at)
+    for (let index = 0; index < block.count; index++) {
+      const { main } = revisionAt(records, block, index)
       if (main > revision) {
         yield items
         return
       }
       ordinal++
-      const key = keyAt(records, block, at)
+      const key = keyAt(records, block, index)
       const isKept =
         main > compactRevision || latest.get(block.bytes, key.start, key.end) === ordinal
       if (!isKept) continue
-      items.push(itemAt(block, at))
-      const lease = leaseOf(block, at)
+      items.push(itemAt(block, index))
+      const lease = leaseOf(block, index)
       if (lease !== 0n) leases.add(lease)
     }
     yield items
   }
 }
 
-const itemAt = (block: RecordBlock, at: number): Item => ({
-  key: block.bytes.subarray(block.keyStart(at), block.valueStart(at)),
-  value: block.bytes.subarray(block.valueStart(at), block.valueEnd(at)),
+const itemAt = (block: RecordBlock, index: number): Item => ({
+  key: block.bytes.subarray(block.keyStart(index), block.valueStart(index)),
+  value: block.bytes.subarray(block.valueStart(index), block.valueEnd(index)),
 })
 
 const field = { tag: 0, from: 0, to: 0 }
 
 function leaseOf(block: RecordBlock, index: number): bigint {
   const end = block.valueEnd(index)
-  for (let at = block.valueStart(index); at < end; at = field.to) {
-    fieldAt(block.bytes, at, end, field)
-    if (field.tag === pairTag.lease) return readVarint64(block.bytes, field.from, field.to)
+  for (let offset = block.valueStart(index); offset < end; offset = field.to) {
+    locateField(block.bytes, offset, end, field)
+    if (field.tag === keyValueTag.lease) return readVarint64(block.bytes, field.from, field.to)
   }
   return 0n
 }
 
 /** For each key, which record counted from 1 is its latest; 0 when that is a deletion. */
-async function latestAt(records: Records, revision: number): Promise<KeyTable<Uint32Array>> {
+async function latestOrdinals(records: Records, revision: number): Promise<KeyTable<Uint32Array>> {
   const latest = new KeyTable((length) => new Uint32Array(length))
   if (revision < 0) return latest
   let ordinal = 0
   for await (const block of records.blocks()) {
-    for (let at = 0; at < block.count; at++) {
-      const { main, tombstone } = revisionAt(records, block, at)
+    for (let index = 0; index < block.count; index++) {
+      const { main, tombstone } = revisionAt(records, block, index)
       if (main > revision) return latest
       ordinal++
-      const key = keyAt(records, block, at)
+      const key = keyAt(records, block, index)
       latest.set(block.bytes, key.start, key.end, tombstone ? 0 : ordinal)
     }
   }
@@ -136,20 +139,20 @@ async function latestAt(records: Records, revision: number): Promise<KeyTable<Ui
 }
 
 async function* leaseItems(
-  { records, settings }: SavedRecords,
+  { records, settings }: SnapshotContents,
   leases: ReadonlySet<bigint>,
 ): AsyncGenerator<Item[]> {
   const ttls = await records.ttls()
   // Those without keys that the database has may still be in use. If not, they run out.
-  const idle = [...(await ttlsIn(settings)).keys()]
-  const items = [...new Set([...leases, ...idle])].map((id) => {
-    const ttlSeconds = ttls.get(id) ?? ttlSecondsDefault
+  const databaseLeases = [...(await readLeaseTtls(settings)).keys()]
+  const items = [...new Set([...leases, ...databaseLeases])].map((id) => {
+    const ttlSeconds = ttls.get(id) ?? defaultTtlSeconds
     return { key: leaseKey(id), value: encodeLease({ id, ttlSeconds, remainingTtlSeconds: 0 }) }
   })
   yield items.sort((a, b) => Buffer.compare(a.key, b.key))
 }
 
-async function* metaItems({ settings, compactRevision }: SavedRecords): AsyncGenerator<Item[]> {
+async function* metaItems({ settings, compactRevision }: SnapshotContents): AsyncGenerator<Item[]> {
   const items = new Map<string, Item>()
   for await (const leaf of settings.leaves('meta')) {
     for (const item of leaf) items.set(item.key.toString(), item)

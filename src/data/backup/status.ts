@@ -1,51 +1,55 @@
 // status.ts: how far a backup reaches, what it lacks, and what it takes, as its files tell it.
-import type { Heard, SnapshotNote } from './begin.js'
-import { type Chain, lastFile, readChain } from './chain.js'
-import { type Coverage, coverageOf } from './moment.js'
-import { type Proof, proofIn } from './proof.js'
+
+import { type Chain, lastSegment, readChain } from './chain.js'
+import { coverageOf, type RevisionRange } from './moment.js'
+import type { RevisionSample, SnapshotInfo } from './segment-header.js'
 import type { Store } from './store.js'
+import { readVerification, type Verification } from './verification-record.js'
 
 export interface BackupStatus {
   readonly cluster: string
   /** The last revision that it has. */
   readonly revision: number
   /** Up to here the backup has everything; undefined before the first second. */
-  readonly reached: Heard | undefined
+  readonly reached: RevisionSample | undefined
   /** Revisions that the cluster was ahead when it was asked last. */
   readonly behind: number
-  readonly snapshots: readonly SnapshotNote[]
+  readonly snapshots: readonly SnapshotInfo[]
   /** Of the newest history, revisions that are lost. */
-  readonly gaps: readonly Coverage[]
+  readonly gaps: readonly RevisionRange[]
   readonly historyCount: number
   readonly fileCount: number
   readonly sizeBytes: number
-  readonly proof: Proof | undefined
+  readonly verification: Verification | undefined
   readonly problems: readonly string[]
 }
 
 /** Undefined: there is no backup yet. */
 export async function backupStatus(store: Store): Promise<BackupStatus | undefined> {
   const chain = await readChain(store)
-  const file = lastFile(chain)
-  if (file === undefined) return undefined
-  const { history, cluster } = file.begin
-  const { last: revision, tail } = file
-  const histories = new Set(chain.runs.map((run) => run.files[0]?.begin.history))
+  const segment = lastSegment(chain)
+  if (segment === undefined) return undefined
+  const { history, cluster } = segment.header
+  const { last: revision, scan } = segment
+  const histories = new Set(chain.runs.map((run) => run.segments[0]?.header.history))
   return {
-    ...{ cluster, revision, reached: tail?.reached, gaps: gapsOf(chain, history) },
-    behind: Math.max(0, (tail?.heard?.revision ?? 0) - revision),
+    cluster,
+    revision,
+    reached: scan?.reached,
+    gaps: gapsOf(chain, history),
+    behind: Math.max(0, (scan?.sample?.revision ?? 0) - revision),
     snapshots: chain.runs.flatMap(({ snapshots }) => snapshots),
     historyCount: histories.size,
     fileCount: chain.stored.length,
     sizeBytes: chain.stored.reduce((sum, { size }) => sum + size, 0),
-    proof: await proofIn(store),
+    verification: await readVerification(store),
     problems: chain.problems,
   }
 }
 
-export function gapsOf(chain: Chain, history: string): Coverage[] {
+export function gapsOf(chain: Chain, history: string): RevisionRange[] {
   const covered = coverageOf(chain, history)
   return covered
     .slice(1)
-    .map(({ from }, at) => ({ from: (covered[at]?.to ?? 0) + 1, to: from - 1 }))
+    .map(({ from }, index) => ({ from: (covered[index]?.to ?? 0) + 1, to: from - 1 }))
 }

@@ -14,14 +14,14 @@ export interface StoredFile {
 }
 
 /** A file that is being written: only ever longer. */
-export interface GrowingFile {
+export interface AppendOnlyFile {
   readonly name: string
   /** Of what was written without an error. */
   readonly size: number
   /** Of them, what readers have; absent: all. */
-  readonly sentSize?: number
+  readonly uploadedSize?: number
   /** When it fails, the next call writes over what there is of this one. */
-  append(parts: readonly Uint8Array[]): Promise<void>
+  append(chunks: readonly Uint8Array[]): Promise<void>
   /** Returns when everything that was appended outlasts a loss of power. */
   sync(): Promise<void>
   close(): Promise<void>
@@ -31,13 +31,13 @@ export interface Store {
   /** What a message calls it. */
   readonly name: string
   /** What is appended outlasts a loss of power soon, without being asked. */
-  readonly syncsItself?: boolean
+  readonly syncsAutomatically?: boolean
   /** In byte order of their names. */
   list(): Promise<readonly StoredFile[]>
   /** To be read only. */
   open(name: string): Promise<FileHandle>
   /** Fails with the code EEXIST when there is such a file. */
-  create(name: string): Promise<GrowingFile>
+  create(name: string): Promise<AppendOnlyFile>
   /** What is not there is no error. */
   remove(name: string): Promise<void>
 }
@@ -53,52 +53,52 @@ export class SecondWriterError extends Error {
 }
 
 export function folderStore(folder: string, files: Files): Store {
-  const at = (name: string): string => path.join(folder, name)
+  const pathOf = (name: string): string => path.join(folder, name)
   return {
     name: folder,
     async list() {
-      const found: StoredFile[] = []
+      const storedFiles: StoredFile[] = []
       for (const name of await files.list(folder)) {
-        const stat = await files.stat(at(name))
+        const stat = await files.stat(pathOf(name))
         // Others may take old files away meanwhile.
-        if (stat?.isFile) found.push({ name, size: stat.size })
+        if (stat?.isFile) storedFiles.push({ name, size: stat.size })
       }
-      return found
+      return storedFiles
     },
-    open: (name) => files.open(at(name), 'read'),
+    open: (name) => files.open(pathOf(name), 'read'),
     async create(name) {
-      return new GrowingInFolder(name, await files.open(at(name), 'create'), () =>
+      return new LocalAppendOnlyFile(name, await files.open(pathOf(name), 'create'), () =>
         files.syncDir(folder),
       )
     },
     async remove(name) {
-      await files.remove(at(name))
+      await files.remove(pathOf(name))
     },
   }
 }
 
-class GrowingInFolder implements GrowingFile {
+class LocalAppendOnlyFile implements AppendOnlyFile {
   readonly name: string
   size = 0
   readonly #handle: FileHandle
-  readonly #syncName: () => Promise<void>
-  #isNameSynced = false
+  readonly #syncDirectory: () => Promise<void>
+  #isDirectorySynced = false
 
-  constructor(name: string, handle: FileHandle, syncName: () => Promise<void>) {
+  constructor(name: string, handle: FileHandle, syncDirectory: () => Promise<void>) {
     this.name = name
     this.#handle = handle
-    this.#syncName = syncName
+    this.#syncDirectory = syncDirectory
   }
 
-  async append(parts: readonly Uint8Array[]): Promise<void> {
-    await this.#handle.write(parts, this.size)
-    for (const { length } of parts) this.size += length
+  async append(chunks: readonly Uint8Array[]): Promise<void> {
+    await this.#handle.write(chunks, this.size)
+    for (const { length } of chunks) this.size += length
   }
 
   async sync(): Promise<void> {
     await this.#handle.sync()
-    if (!this.#isNameSynced) await this.#syncName()
-    this.#isNameSynced = true
+    if (!this.#isDirectorySynced) await this.#syncDirectory()
+    this.#isDirectorySynced = true
   }
 
   close(): Promise<void> {

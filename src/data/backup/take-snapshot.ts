@@ -4,34 +4,34 @@
 import { openDatabase } from '../../storage/bbolt/reader.js'
 import { authKey, decodeFlag, decodeUint64 } from '../../storage/schema.js'
 import { openRecords } from '../snapshot/records.js'
-import { receive } from '../snapshot/save.js'
-import type { SnapshotNote } from './begin.js'
-import type { FollowedCluster } from './cluster.js'
-import type { GrowingFile, Store } from './store.js'
+import { receiveSnapshot } from '../snapshot/save.js'
+import type { BackupConnection } from './cluster-queries.js'
+import type { SnapshotInfo } from './segment-header.js'
+import type { AppendOnlyFile, Store } from './store.js'
 
-interface Taking {
+interface TakeSnapshotDeps {
   store: Store
-  connection: Pick<FollowedCluster, 'snapshot'>
+  connection: Pick<BackupConnection, 'snapshot'>
   signal: AbortSignal
   wall(): number
 }
 
 /** Fills the file and closes it. When that fails, the file is gone. */
 export async function takeSnapshot(
-  file: GrowingFile,
-  { store, connection, signal, wall }: Taking,
-): Promise<SnapshotNote> {
+  file: AppendOnlyFile,
+  { store, connection, signal, wall }: TakeSnapshotDeps,
+): Promise<SnapshotInfo> {
   try {
     try {
-      const gathering = new Gathering(file)
-      await receive(connection.snapshot({ signal }), gathering)
-      await gathering.flush()
+      const writer = new BufferedWriter(file)
+      await receiveSnapshot(connection.snapshot({ signal }), writer)
+      await writer.flush()
       await file.sync()
     } finally {
       await file.close()
     }
     const { name, size } = file
-    return { file: name, size, time: wall(), ...(await contentOf(store, name)) }
+    return { file: name, size, time: wall(), ...(await readSnapshotMetadata(store, name)) }
   } catch (error) {
     await store.remove(file.name)
     throw error
@@ -39,34 +39,34 @@ export async function takeSnapshot(
 }
 
 /** A write should be worth its call. */
-const writeSize = 1024 * 1024
+const writeBufferBytes = 1024 * 1024
 
-class Gathering {
-  readonly #file: GrowingFile
-  #parts: Uint8Array[] = []
+class BufferedWriter {
+  readonly #file: AppendOnlyFile
+  #chunks: Uint8Array[] = []
   #size = 0
 
-  constructor(file: GrowingFile) {
+  constructor(file: AppendOnlyFile) {
     this.#file = file
   }
 
   async write(data: Uint8Array): Promise<void> {
-    this.#parts.push(data)
+    this.#chunks.push(data)
     this.#size += data.length
-    if (this.#size >= writeSize) await this.flush()
+    if (this.#size >= writeBufferBytes) await this.flush()
   }
 
   async flush(): Promise<void> {
-    await this.#file.append(this.#parts)
-    this.#parts = []
+    await this.#file.append(this.#chunks)
+    this.#chunks = []
     this.#size = 0
   }
 }
 
-async function contentOf(
+async function readSnapshotMetadata(
   store: Store,
   name: string,
-): Promise<Pick<SnapshotNote, 'revision' | 'compacted' | 'auth'>> {
+): Promise<Pick<SnapshotInfo, 'revision' | 'compacted' | 'auth'>> {
   const files = { open: () => store.open(name) }
   const file = `${store.name}/${name}`
   const records = await openRecords(file, { files })

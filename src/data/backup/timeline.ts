@@ -7,80 +7,95 @@
 //
 //     at 14:00:01.5    one of 1700 to 1702; what had arrived by then decides
 //     at 14:05         nobody listened, and there were changes: nobody knows
-import type { Heard } from './begin.js'
-import { type Chain, type ChangesFile, heardIn } from './chain.js'
-import { frameKind, readPieces } from './frames.js'
-import { isOfChanges, lastRevisionIn } from './records.js'
+
+import { type Chain, decodeSample, type Segment } from './chain.js'
+import { frameKind, readFrameChunks } from './frames.js'
+import { isChangesFrame, lastRevisionIn } from './records.js'
+import type { RevisionSample } from './segment-header.js'
 import type { Store } from './store.js'
 
 /** Known to so many milliseconds, a time is as good as any that a person can give. */
-const spanMax = 10_000
+const maxSampleGapMs = 10_000
 
-export type FoundTime =
+export type TimeLookup =
   | { readonly kind: 'found'; readonly history: string; readonly revision: number }
   /** Nobody listened between these two, while something changed. */
-  | { readonly kind: 'unknown'; readonly before: Heard; readonly after: Heard }
+  | { readonly kind: 'unknown'; readonly before: RevisionSample; readonly after: RevisionSample }
   | { readonly kind: 'tooEarly'; readonly first: number }
   | { readonly kind: 'tooLate'; readonly last: number }
 
-export async function revisionAt(store: Store, chain: Chain, time: number): Promise<FoundTime> {
-  const files = chain.runs.flatMap((run) => run.files)
+export async function revisionAtTime(
+  store: Store,
+  chain: Chain,
+  time: number,
+): Promise<TimeLookup> {
+  const segments = chain.runs.flatMap((run) => run.segments)
   // The last one: a clock that was set back has told some times twice.
-  const at = files.findLastIndex((file) => file.time <= time)
-  const file = files[at]
-  if (file === undefined) return { kind: 'tooEarly', first: files[0]?.time ?? time }
-  const { history } = file.begin
-  const around = await readingsAround(store, file, time)
-  let { after } = around
-  for (const next of files.slice(at + 1)) {
-    if (after !== undefined || next.begin.history !== history) break
-    after = (await readingsAround(store, next, time)).after
+  const index = segments.findLastIndex((segment) => segment.time <= time)
+  const segment = segments[index]
+  if (segment === undefined) return { kind: 'tooEarly', first: segments[0]?.time ?? time }
+  const { history } = segment.header
+  const nearest = await findNearestSamples(store, segment, time)
+  let { after } = nearest
+  for (const next of segments.slice(index + 1)) {
+    if (after !== undefined || next.header.history !== history) break
+    after = (await findNearestSamples(store, next, time)).after
   }
-  const { before = { time: file.time, revision: file.begin.after, compacted: -1 }, arrived } =
-    around
+  const {
+    before = { time: segment.time, revision: segment.header.after, compacted: -1 },
+    arrivedRevision,
+  } = nearest
   if (after === undefined) {
-    if (time - before.time > spanMax) return { kind: 'tooLate', last: before.time }
-    return { kind: 'found', history, revision: Math.max(arrived, before.revision) }
+    if (time - before.time > maxSampleGapMs) return { kind: 'tooLate', last: before.time }
+    return { kind: 'found', history, revision: Math.max(arrivedRevision, before.revision) }
   }
-  if (after.revision !== before.revision && after.time - before.time > spanMax) {
+  if (after.revision !== before.revision && after.time - before.time > maxSampleGapMs) {
     return { kind: 'unknown', before, after }
   }
-  const revision = Math.min(Math.max(arrived, before.revision), after.revision)
+  const revision = Math.min(Math.max(arrivedRevision, before.revision), after.revision)
   return { kind: 'found', history, revision }
 }
 
-interface Around {
-  before: Heard | undefined
-  after: Heard | undefined
+interface NearestSamples {
+  before: RevisionSample | undefined
+  after: RevisionSample | undefined
   /** The last revision that had arrived by then. */
-  arrived: number
+  arrivedRevision: number
 }
 
-async function readingsAround(
+async function findNearestSamples(
   store: Store,
-  { name, begin, end, tail }: ChangesFile,
+  { name, header, end, scan }: Segment,
   time: number,
-): Promise<Around> {
-  const mark = tail?.marks.findLast((one) => one.time <= time)
-  const { heard, last: arrived } = mark ?? { heard: begin.heard, last: begin.after }
-  const isBefore = heard !== undefined && heard.time <= time
-  const around: Around = { before: isBefore ? heard : undefined, after: undefined, arrived }
+): Promise<NearestSamples> {
+  const seekPoint = scan?.seekPoints.findLast((point) => point.time <= time)
+  const { sample: startSample, last: arrivedRevision } = seekPoint ?? {
+    sample: header.sample,
+    last: header.after,
+  }
+  const isBefore = startSample !== undefined && startSample.time <= time
+  const nearest: NearestSamples = {
+    before: isBefore ? startSample : undefined,
+    after: undefined,
+    arrivedRevision,
+  }
   const file = `${store.name}/${name}`
   const handle = await store.open(name)
   try {
-    for await (const piece of readPieces(handle, { file, end, start: mark?.position })) {
-      for (const frame of piece.frames) {
+    for await (const chunk of readFrameChunks(handle, { file, end, start: seekPoint?.position })) {
+      for (const frame of chunk.frames) {
         const isLater = frame.time > time
-        if (frame.kind === frameKind.heard) {
-          const reading = heardIn(piece.bytes, frame)
-          if (!isLater) Object.assign(around, { before: reading, after: undefined })
+        if (frame.kind === frameKind.sample) {
+          const sample = decodeSample(chunk.bytes, frame)
+          if (!isLater) Object.assign(nearest, { before: sample, after: undefined })
           // The nearest one: the clock may have been ahead for a while.
-          else if (reading.time < (around.after?.time ?? Infinity)) around.after = reading
-        } else if (isOfChanges(frame) && !isLater) around.arrived = lastRevisionIn(piece, frame)
+          else if (sample.time < (nearest.after?.time ?? Infinity)) nearest.after = sample
+        } else if (isChangesFrame(frame) && !isLater)
+          nearest.arrivedRevision = lastRevisionIn(chunk, frame)
       }
     }
   } finally {
     await handle.close()
   }
-  return around
+  return nearest
 }

@@ -18,16 +18,16 @@ interface ApplyOptions {
   leaseFor(lease: bigint): Promise<string>
   onDone(count: number): void
   /** Told what a transaction has changed, before more is sent than is under way already. */
-  onWritten?(changes: readonly PlannedChange[], where: Written): Promise<void>
+  onWritten?(changes: readonly PlannedChange[], commit: CommitInfo): Promise<void>
 }
 
-export interface Written {
+export interface CommitInfo {
   /** As the API has it, a decimal number. */
   readonly clusterId: string
   readonly revision: number
 }
 
-export interface Applied {
+export interface ApplyResult {
   written: number
   deleted: number
   /** Changed by somebody else since the plan was made. */
@@ -41,7 +41,7 @@ const operationsMax = 128
 /** Keys and values of a transaction: well below the 1.5 MiB that servers take by default. */
 const transactionBytesMax = 512 * 1024
 /** Transactions under way at once: their syncs are shared. */
-const underWayMax = 8
+const inFlightMax = 8
 /** How often a transaction without an answer is sent again. */
 const attemptsMax = 5
 
@@ -49,100 +49,105 @@ export async function applyChanges(
   connection: Pick<Connection, 'kv'>,
   changes: AsyncIterable<readonly PlannedChange[]>,
   options: ApplyOptions,
-): Promise<Applied> {
-  const applied: Applied = { written: 0, deleted: 0, conflicts: [], denied: [] }
-  const writer = new Writer(connection, options, applied)
-  const underWay = new Set<Promise<void>>()
+): Promise<ApplyResult> {
+  const result: ApplyResult = { written: 0, deleted: 0, conflicts: [], denied: [] }
+  const writer = new ChangeWriter(connection, options, result)
+  const inFlight = new Set<Promise<void>>()
   let failure: { error: unknown } | undefined
-  for await (const portion of portions(changes)) {
-    const writing = writer.write(portion).then(
-      () => void underWay.delete(writing),
+  for await (const txnBatch of transactionBatches(changes)) {
+    const writing = writer.write(txnBatch).then(
+      () => void inFlight.delete(writing),
       (error: unknown) => {
         failure ??= { error }
-        underWay.delete(writing)
+        inFlight.delete(writing)
       },
     )
-    underWay.add(writing)
-    if (underWay.size >= underWayMax) await Promise.race(underWay)
+    inFlight.add(writing)
+    if (inFlight.size >= inFlightMax) await Promise.race(inFlight)
     if (failure !== undefined) break
   }
-  await Promise.all(underWay)
+  await Promise.all(inFlight)
   if (failure !== undefined) throw failure.error
-  return applied
+  return result
 }
 
 /**
  * The first key that this user may not write. Servers check the permissions of a transaction as a
  * whole, so one whose condition never holds finds out and changes nothing.
  */
-export async function firstDenied(
+export async function findDeniedKey(
   connection: Pick<Connection, 'kv'>,
   changes: AsyncIterable<readonly PlannedChange[]>,
   call: CallOptions,
 ): Promise<Buffer | undefined> {
-  const among = async (some: readonly PlannedChange[]): Promise<Buffer | undefined> => {
-    const [first] = some
+  const findDeniedIn = async (batch: readonly PlannedChange[]): Promise<Buffer | undefined> => {
+    const [first] = batch
     if (first === undefined) return undefined
     try {
-      const success = some.map(({ key, value }) =>
+      const success = batch.map(({ key, value }) =>
         value === undefined ? { request_delete_range: { key } } : { request_put: { key } },
       )
-      await connection.kv.txn({ compare: [never(first.key)], success }, call)
+      await connection.kv.txn({ compare: [alwaysFalse(first.key)], success }, call)
       return undefined
     } catch (error) {
       const code = error instanceof EtcdError ? error.code : undefined
       if (code !== 'permissionDenied' && code !== 'tooManyOps') throw error
-      if (some.length === 1) return first.key
-      const half = some.length >> 1
-      return (await among(some.slice(0, half))) ?? among(some.slice(half))
+      if (batch.length === 1) return first.key
+      const half = batch.length >> 1
+      return (await findDeniedIn(batch.slice(0, half))) ?? findDeniedIn(batch.slice(half))
     }
   }
-  const waiting: PlannedChange[][] = []
-  const amongWaiting = async (): Promise<Buffer | undefined> =>
-    (await Promise.all(waiting.splice(0).map(among))).find((key) => key !== undefined)
-  for await (const portion of portions(changes)) {
-    if (waiting.push(portion) < underWayMax) continue
-    const denied = await amongWaiting()
+  const pending: PlannedChange[][] = []
+  const checkPending = async (): Promise<Buffer | undefined> =>
+    (await Promise.all(pending.splice(0).map(findDeniedIn))).find((key) => key !== undefined)
+  for await (const txnBatch of transactionBatches(changes)) {
+    if (pending.push(txnBatch) < inFlightMax) continue
+    const denied = await checkPending()
     if (denied !== undefined) return denied
   }
-  return amongWaiting()
+  return checkPending()
 }
 
 /** No key has a version below 0. */
-const never = (key: Buffer): DeepPartial<Compare> => ({ key, target: 0, result: 2, version: '0' })
+const alwaysFalse = (key: Buffer): DeepPartial<Compare> => ({
+  key,
+  target: 0,
+  result: 2,
+  version: '0',
+})
 
 /** As many changes at a time as make one transaction: one call a key would mostly be waiting. */
-export async function* portions<Change extends Pick<PlannedChange, 'key' | 'value'>>(
+export async function* transactionBatches<Change extends Pick<PlannedChange, 'key' | 'value'>>(
   changes: AsyncIterable<readonly Change[]>,
   countMax = operationsMax,
 ): AsyncGenerator<Change[], void, undefined> {
-  let portion: Change[] = []
+  let txnBatch: Change[] = []
   let bytes = 0
   for await (const batch of changes) {
     for (const change of batch) {
-      const more = change.key.length * 2 + (change.value?.length ?? 0)
-      const isFull = portion.length === countMax || bytes + more > transactionBytesMax
-      if (isFull && portion.length > 0) {
-        yield portion
-        portion = []
+      const changeBytes = change.key.length * 2 + (change.value?.length ?? 0)
+      const isFull = txnBatch.length === countMax || bytes + changeBytes > transactionBytesMax
+      if (isFull && txnBatch.length > 0) {
+        yield txnBatch
+        txnBatch = []
         bytes = 0
       }
-      portion.push(change)
-      bytes += more
+      txnBatch.push(change)
+      bytes += changeBytes
     }
   }
-  if (portion.length > 0) yield portion
+  if (txnBatch.length > 0) yield txnBatch
 }
 
-class Writer {
+class ChangeWriter {
   readonly #kv: Connection['kv']
   readonly #options: ApplyOptions
-  readonly #applied: Applied
+  readonly #result: ApplyResult
 
-  constructor({ kv }: Pick<Connection, 'kv'>, options: ApplyOptions, applied: Applied) {
+  constructor({ kv }: Pick<Connection, 'kv'>, options: ApplyOptions, result: ApplyResult) {
     this.#kv = kv
     this.#options = options
-    this.#applied = applied
+    this.#result = result
   }
 
   async write(changes: readonly PlannedChange[]): Promise<void> {
@@ -154,31 +159,34 @@ class Writer {
       await this.write(changes.slice(0, half))
       await this.write(changes.slice(half))
     } else if (change !== undefined) {
-      await this.#leave(change, outcome)
+      await this.#handleFailedChange(change, outcome)
     }
   }
 
   /** One key that cannot be written as planned. */
-  async #leave(change: PlannedChange, outcome: 'changed' | 'denied' | 'tooLarge'): Promise<void> {
-    if (outcome === 'denied') this.#applied.denied.push(change.key)
+  async #handleFailedChange(
+    change: PlannedChange,
+    outcome: 'changed' | 'denied' | 'tooLarge',
+  ): Promise<void> {
+    if (outcome === 'denied') this.#result.denied.push(change.key)
     else if (outcome === 'tooLarge') throw new EtcdError('requestTooLarge')
-    else if (await this.#isAsWanted(change)) this.#count([change])
-    else this.#applied.conflicts.push(change.key)
+    else if (await this.#hasPlannedValue(change)) this.#count([change])
+    else this.#result.conflicts.push(change.key)
     this.#options.onDone(1)
   }
 
-  async #isAsWanted({ key, value }: PlannedChange): Promise<boolean> {
+  async #hasPlannedValue({ key, value }: PlannedChange): Promise<boolean> {
     const { kvs } = await this.#kv.range({ key }, this.#options.call)
-    const found = kvs[0]?.value
-    return value === undefined ? found === undefined : (found?.equals(value) ?? false)
+    const currentValue = kvs[0]?.value
+    return value === undefined ? currentValue === undefined : (currentValue?.equals(value) ?? false)
   }
 
   async #send(
     changes: readonly PlannedChange[],
   ): Promise<'done' | 'changed' | 'denied' | 'tooLarge'> {
     const request = {
-      compare: changes.map(condition),
-      success: await Promise.all(changes.map((change) => this.#operation(change))),
+      compare: changes.map(compareModRevision),
+      success: await Promise.all(changes.map((change) => this.#toRequestOp(change))),
     }
     for (let attempt = 1; ; attempt++) {
       try {
@@ -193,28 +201,31 @@ class Writer {
         const code = error instanceof EtcdError ? error.code : undefined
         if (code === 'permissionDenied') return 'denied'
         if (code === 'tooManyOps' || code === 'requestTooLarge') return 'tooLarge'
-        if (attempt === attemptsMax || !isWithoutAnswer(error)) throw error
+        if (attempt === attemptsMax || !isRetryable(error)) throw error
       }
     }
   }
 
   #count(changes: readonly PlannedChange[]): void {
-    for (const { value } of changes) this.#applied[value === undefined ? 'deleted' : 'written']++
+    for (const { value } of changes) this.#result[value === undefined ? 'deleted' : 'written']++
   }
 
-  async #operation({ key, value, lease }: PlannedChange): Promise<DeepPartial<RequestOp>> {
+  async #toRequestOp({ key, value, lease }: PlannedChange): Promise<DeepPartial<RequestOp>> {
     if (value === undefined) return { request_delete_range: { key } }
-    const given = lease === 0n ? {} : { lease: await this.#options.leaseFor(lease) }
-    return { request_put: { key, value, ...given } }
+    const leaseField = lease === 0n ? {} : { lease: await this.#options.leaseFor(lease) }
+    return { request_put: { key, value, ...leaseField } }
   }
 }
 
-const condition = ({ key, expected }: PlannedChange): DeepPartial<Compare> => ({
-  ...{ key, target: 2, result: 0, mod_revision: String(expected) },
+const compareModRevision = ({ key, expected }: PlannedChange): DeepPartial<Compare> => ({
+  key,
+  target: 2,
+  result: 0,
+  mod_revision: String(expected),
 })
 
 /** The cluster may have done it all the same, or lacked a leader for a while. */
-function isWithoutAnswer(error: unknown): boolean {
+function isRetryable(error: unknown): boolean {
   if (!(error instanceof Error)) return false
   if (error instanceof EtcdError) return error.status === 14
   const { code } = error as { code?: unknown }

@@ -1,59 +1,67 @@
 // backup-times.ts: everything that a backup reaches, at one look: which revisions it has, where its
 // snapshots are, and when the cluster was seen at which revision. A ruler is drawn from that.
-import type { Heard } from '../backup/begin.js'
-import { type ChangesFile, heardIn, lastFile, readChain } from '../backup/chain.js'
-import { frameKind, readPieces } from '../backup/frames.js'
-import { type Coverage, coverageOf } from '../backup/moment.js'
-import { type Surroundings, storeAt } from '../backup/place.js'
+
+import { decodeSample, lastSegment, readChain, type Segment } from '../backup/chain.js'
+import { frameKind, readFrameChunks } from '../backup/frames.js'
+import { coverageOf, type RevisionRange } from '../backup/moment.js'
+import { openStore, type StoreDeps } from '../backup/open-store.js'
+import type { RevisionSample } from '../backup/segment-header.js'
 import type { Store } from '../backup/store.js'
 
 export interface BackupTimes {
   /** Of the newest history. Between two of them it has nothing. */
-  readonly covered: readonly Coverage[]
+  readonly covered: readonly RevisionRange[]
   /** Revisions of the snapshots. */
   readonly snapshots: readonly number[]
   /** The oldest first. */
-  readonly heard: readonly Heard[]
+  readonly samples: readonly RevisionSample[]
 }
 
 /** Of the newest changes, whose times are read. Of older files the beginning tells one. */
-const bytesMax = 64 * 1024 * 1024
+const scanBytesMax = 64 * 1024 * 1024
 
 /** Throws CorruptionError and NewerFormatError. */
-export async function backupTimes(place: string, around: Surroundings): Promise<BackupTimes> {
-  const store = await storeAt(place, around)
+export async function readBackupTimes(
+  location: string,
+  environment: StoreDeps,
+): Promise<BackupTimes> {
+  const store = await openStore(location, environment)
   const chain = await readChain(store)
-  const history = lastFile(chain)?.begin.history
-  if (history === undefined) return { covered: [], snapshots: [], heard: [] }
-  const runs = chain.runs.filter((run) => run.files[0]?.begin.history === history)
-  const heard: Heard[][] = []
-  let size = 0
-  for (const file of runs.flatMap((run) => run.files).reverse()) {
-    size += file.end
-    const first = file.begin.heard === undefined ? [] : [file.begin.heard]
-    heard.unshift(size > bytesMax ? first : [...first, ...(await heardOf(store, file))])
+  const history = lastSegment(chain)?.header.history
+  if (history === undefined) return { covered: [], snapshots: [], samples: [] }
+  const runs = chain.runs.filter((run) => run.segments[0]?.header.history === history)
+  const samples: RevisionSample[][] = []
+  let totalBytes = 0
+  for (const file of runs.flatMap((run) => run.segments).reverse()) {
+    totalBytes += file.end
+    const headerSamples = file.header.sample === undefined ? [] : [file.header.sample]
+    samples.unshift(
+      totalBytes > scanBytesMax
+        ? headerSamples
+        : [...headerSamples, ...(await readSamples(store, file))],
+    )
   }
   return {
     covered: coverageOf(chain, history),
     snapshots: runs.flatMap((run) => run.snapshots.map(({ revision }) => revision)),
-    heard: heard.flat(),
+    samples: samples.flat(),
   }
 }
 
-async function heardOf(store: Store, { name, end }: ChangesFile): Promise<Heard[]> {
-  const found: Heard[] = []
+async function readSamples(store: Store, { name, end }: Segment): Promise<RevisionSample[]> {
+  const samples: RevisionSample[] = []
   await using handle = await store.open(name)
-  for await (const { bytes, frames } of readPieces(handle, {
+  for await (const { bytes, frames } of readFrameChunks(handle, {
     file: `${store.name}/${name}`,
     end,
   })) {
     for (const frame of frames) {
-      if (frame.kind !== frameKind.heard) continue
-      const heard = heardIn(bytes, frame)
+      if (frame.kind !== frameKind.sample) continue
+      const sample = decodeSample(bytes, frame)
       // A silent night is told by its two ends.
-      if (found.at(-2)?.revision === heard.revision) found.pop()
-      found.push(heard)
+      if (samples.at(-2)?.revision === sample.revision) samples.pop()
+      samples.push(sample)
     }
   }
-  return found
+  return samples
 }

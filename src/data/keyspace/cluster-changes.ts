@@ -6,23 +6,23 @@ import { CompactedError } from '../../connection/errors.js'
 import type { KeyRange } from '../../connection/key-range.js'
 import type { PastSpan } from '../../connection/past-events.js'
 import type { Clock } from '../../platform/clock.js'
-import type { Change, Pair } from '../../protocol/etcd/pair.js'
-import { eachOf } from './each-key.js'
-import { hotKeyPast, type Past } from './hot-key.js'
-import { type Source, SourceError, tooOld } from './source.js'
+import type { Change, KeyValueView } from '../../protocol/etcd/key-value-view.js'
+import { lookUpKeys } from './key-lookup.js'
+import { type ReadChanges, readChangesAdaptively } from './parallel-watch.js'
+import { compactedRevisionMessage, type Source, SourceError } from './source.js'
 
-type Reader = Pick<Source, 'name' | 'revision' | 'pairs' | 'get' | 'each'>
+type RevisionReader = Pick<Source, 'name' | 'revision' | 'pairs' | 'get' | 'each'>
 
-export interface History {
-  readonly past: Past
+export interface HistoryDeps {
+  readonly readChanges: ReadChanges
   readonly clock: Clock
   /** The same cluster at another revision. */
-  at(revision: number): Reader
+  at(revision: number): RevisionReader
 }
 
-export async function* changesOf(
-  source: Reader,
-  history: History,
+export async function* readClusterChanges(
+  source: RevisionReader,
+  deps: HistoryDeps,
   range: KeyRange,
   /** Only later ones are wanted. */
   after = 0,
@@ -30,46 +30,52 @@ export async function* changesOf(
   const last = await lastChange(source, range)
   const { to } = last
   if (to <= after) return
-  const past: Past = (span) => hotKeyPast(history.past, span, history.clock)
-  let isBegun = false
+  const readChanges: ReadChanges = (span) =>
+    readChangesAdaptively(deps.readChanges, span, deps.clock)
+  let hasYielded = false
   try {
-    for await (const changes of past({ range, from: after + 1, ...last })) {
-      isBegun = true
+    for await (const changes of readChanges({ range, from: after + 1, ...last })) {
+      hasYielded = true
       yield changes
     }
   } catch (error) {
     if (!(error instanceof CompactedError)) throw error
     const { compactRevision: oldest } = error
     const revision = await source.revision()
-    if (isBegun || oldest > revision) throw new SourceError(tooOld(source.name, revision, oldest))
-    for await (const changes of initial(history.at(oldest), range)) {
+    if (hasYielded || oldest > revision)
+      throw new SourceError(compactedRevisionMessage(source.name, revision, oldest))
+    for await (const changes of existingKeysAsPuts(deps.at(oldest), range)) {
       yield changes.filter((change) => change.revision > after)
     }
-    if (oldest < to) yield* past({ range, from: oldest + 1, ...last })
+    if (oldest < to) yield* readChanges({ range, from: oldest + 1, ...last })
   }
 }
 
 /** Of one key that is there it is known; of others, the revision of the source has to do. */
 async function lastChange(
-  source: Reader,
+  source: RevisionReader,
   range: KeyRange,
 ): Promise<Pick<PastSpan, 'to' | 'isLastKnown'>> {
-  const [pair] = range.range_end.length > 0 ? [] : await source.get([range.key])
-  if (pair !== undefined) return { to: pair.modRevision, isLastKnown: true }
+  const [kv] = range.range_end.length > 0 ? [] : await source.get([range.key])
+  if (kv !== undefined) return { to: kv.modRevision, isLastKnown: true }
   return { to: await source.revision() }
 }
 
 /** What was there, in the order in which it came there. */
-async function* initial(source: Reader, range: KeyRange) {
-  const found: { key: Buffer; revision: number }[] = []
-  for await (const pairs of source.pairs(range)) {
-    found.push(...pairs.map((pair) => ({ key: Buffer.from(pair.key), revision: pair.modRevision })))
+async function* existingKeysAsPuts(source: RevisionReader, range: KeyRange) {
+  const entries: { key: Buffer; revision: number }[] = []
+  for await (const kvs of source.pairs(range)) {
+    entries.push(...kvs.map((kv) => ({ key: Buffer.from(kv.key), revision: kv.modRevision })))
   }
-  found.sort((a, b) => a.revision - b.revision)
-  const keys = found.map(({ key }) => key)
-  for await (const pairs of eachOf(source, keys)) {
-    yield pairs.flatMap((pair) => (pair === undefined ? [] : put(pair)))
+  entries.sort((a, b) => a.revision - b.revision)
+  const keys = entries.map(({ key }) => key)
+  for await (const kvs of lookUpKeys(source, keys)) {
+    yield kvs.flatMap((kv) => (kv === undefined ? [] : toPutChange(kv)))
   }
 }
 
-const put = (pair: Pair): Change => ({ revision: pair.modRevision, isDeletion: false, pair })
+const toPutChange = (kv: KeyValueView): Change => ({
+  revision: kv.modRevision,
+  isDeletion: false,
+  pair: kv,
+})

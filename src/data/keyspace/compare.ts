@@ -6,21 +6,21 @@
 // and a cluster or its backup may know the others without reading all (touched-keys.ts).
 
 import type { KeyRange } from '../../connection/key-range.js'
-import type { Pair } from '../../protocol/etcd/pair.js'
-import { eachOf } from './each-key.js'
-import type { Compared } from './source.js'
-import { narrowed } from './touched-keys.js'
+import type { KeyValueView } from '../../protocol/etcd/key-value-view.js'
+import { lookUpKeys } from './key-lookup.js'
+import type { ComparableSource } from './source.js'
+import { restrictToKeys } from './touched-keys.js'
 
 /** Both sides have their values. At least one is there. */
 export interface Difference {
   readonly key: Buffer
-  readonly before: Pair | undefined
-  readonly after: Pair | undefined
+  readonly before: KeyValueView | undefined
+  readonly after: KeyValueView | undefined
 }
 
 interface Sides {
-  before: Compared
-  after: Compared
+  before: ComparableSource
+  after: ComparableSource
 }
 
 interface CompareOptions {
@@ -31,7 +31,7 @@ interface CompareOptions {
 }
 
 /** In key order. Keys that are all the same come as an empty batch: somebody may wait, or stop. */
-export async function* differences(
+export async function* compareSources(
   { before, after }: Sides,
   range: KeyRange,
   options: CompareOptions = {},
@@ -40,87 +40,91 @@ export async function* differences(
   const [one, other] = before.running === undefined ? [before, after] : [after, before]
   const touched = await one.touched?.(range, other)
   if (touched !== undefined) {
-    const sides = { before: narrowed(before, touched), after: narrowed(after, touched) }
-    return yield* differences(sides, range, options)
+    const sides = { before: restrictToKeys(before, touched), after: restrictToKeys(after, touched) }
+    return yield* compareSources(sides, range, options)
   }
-  const isOneHistory = before.timeline === after.timeline
-  const detail = isOneHistory ? 'keys' : 'values'
+  const isSameHistory = before.timeline === after.timeline
+  const detail = isSameHistory ? 'keys' : 'values'
   const sides = [before.pairs(range, { detail }), after.pairs(range, { detail })] as const
-  for await (const both of merged(...sides)) {
-    const changed = both.filter((one) => !isSame(one, isOneHistory))
-    options.onCompared?.(both.length)
+  for await (const entries of mergeByKey(...sides)) {
+    const changed = entries.filter((one) => !isSame(one, isSameHistory))
+    options.onCompared?.(entries.length)
     if (changed.length === 0) yield changed
-    const whole = isOneHistory ? withValues({ before, after }, changed, options) : [changed]
-    for await (const some of whole) {
-      const found = some.filter((one) => !isSame(one, false))
-      if (found.length > 0) yield found
+    const batches = isSameHistory ? loadValues({ before, after }, changed, options) : [changed]
+    for await (const batch of batches) {
+      const confirmed = batch.filter((one) => !isSame(one, false))
+      if (confirmed.length > 0) yield confirmed
     }
   }
 }
 
-function isSame({ before, after }: Difference, isOneHistory: boolean): boolean {
+function isSame({ before, after }: Difference, isSameHistory: boolean): boolean {
   if (before === undefined || after === undefined) return false
-  if (isOneHistory) return before.modRevision === after.modRevision
+  if (isSameHistory) return before.modRevision === after.modRevision
   return before.value.equals(after.value)
 }
 
 /** As many at a time as their values allow. */
-async function* withValues(
+async function* loadValues(
   { before, after }: Sides,
   changed: readonly Difference[],
   { keysOnly = false }: CompareOptions,
 ): AsyncGenerator<readonly Difference[], void, undefined> {
-  const needsValues = (one: Difference): boolean =>
-    !keysOnly || (one.before !== undefined && one.after !== undefined)
-  const wanted = changed.filter(needsValues)
+  const needsValues = (entry: Difference): boolean =>
+    !keysOnly || (entry.before !== undefined && entry.after !== undefined)
+  const toRead = changed.filter(needsValues)
   const keysOf = (side: 'before' | 'after'): Buffer[] =>
-    wanted.filter((one) => one[side] !== undefined).map(({ key }) => key)
-  const older = new Side(eachOf(before, keysOf('before')))
-  const newer = new Side(eachOf(after, keysOf('after')))
-  let whole: Difference[] = []
+    toRead.filter((entry) => entry[side] !== undefined).map(({ key }) => key)
+  const older = new BatchCursor(lookUpKeys(before, keysOf('before')))
+  const newer = new BatchCursor(lookUpKeys(after, keysOf('after')))
+  let completed: Difference[] = []
   try {
-    for (const one of changed) {
-      if (!needsValues(one)) {
-        whole.push(one)
+    for (const entry of changed) {
+      if (!needsValues(entry)) {
+        completed.push(entry)
         continue
       }
       if (!older.isReady || !newer.isReady) {
         // First goes what holds the values that were read last.
-        if (whole.length > 0) yield whole
-        whole = []
+        if (completed.length > 0) yield completed
+        completed = []
         await Promise.all([older.fill(), newer.fill()])
       }
-      const { key } = one
-      whole.push({ key, before: one.before && older.take(), after: one.after && newer.take() })
+      const { key } = entry
+      completed.push({
+        key,
+        before: entry.before && older.take(),
+        after: entry.after && newer.take(),
+      })
     }
-    if (whole.length > 0) yield whole
+    if (completed.length > 0) yield completed
   } finally {
     await Promise.all([older.close(), newer.close()])
   }
 }
 
 /** Every key of both sides, with what each has of it. */
-export async function* merged(
-  before: AsyncIterable<readonly Pair[]>,
-  after: AsyncIterable<readonly Pair[]>,
+export async function* mergeByKey(
+  before: AsyncIterable<readonly KeyValueView[]>,
+  after: AsyncIterable<readonly KeyValueView[]>,
 ): AsyncGenerator<readonly Difference[], void, undefined> {
-  const sides = [new Side(before), new Side(after)] as const
+  const sides = [new BatchCursor(before), new BatchCursor(after)] as const
   const [older, newer] = sides
   try {
     for (;;) {
       await Promise.all(sides.map((side) => side.fill()))
-      const found: Difference[] = []
+      const entries: Difference[] = []
       // Until one side has to read on: what comes next there may come before what the other has.
       while (older.isReady && newer.isReady && (older.next || newer.next)) {
-        const order = difference(older.next, newer.next)
-        const [one, other] = [
+        const order = compareKeys(older.next, newer.next)
+        const [olderKv, newerKv] = [
           order <= 0 ? older.take() : undefined,
           order >= 0 ? newer.take() : undefined,
         ]
-        const key = one?.key ?? other?.key
-        if (key !== undefined) found.push({ key, before: one, after: other })
+        const key = olderKv?.key ?? newerKv?.key
+        if (key !== undefined) entries.push({ key, before: olderKv, after: newerKv })
       }
-      if (found.length > 0) yield found
+      if (entries.length > 0) yield entries
       if (older.isReady && newer.isReady) return
     }
   } finally {
@@ -129,33 +133,33 @@ export async function* merged(
 }
 
 /** Below 0: the older side has the next key; 0: both have it. */
-function difference(older: Pair | undefined, newer: Pair | undefined): number {
+function compareKeys(older: KeyValueView | undefined, newer: KeyValueView | undefined): number {
   if (older === undefined) return 1
   if (newer === undefined) return -1
   return older.bytes.compare(newer.bytes, newer.keyFrom, newer.keyTo, older.keyFrom, older.keyTo)
 }
 
-class Side {
-  readonly #batches: AsyncIterator<readonly (Pair | undefined)[]>
-  #batch: readonly (Pair | undefined)[] = []
-  #at = 0
+class BatchCursor {
+  readonly #batches: AsyncIterator<readonly (KeyValueView | undefined)[]>
+  #batch: readonly (KeyValueView | undefined)[] = []
+  #index = 0
   #isDone = false
 
-  constructor(batches: AsyncIterable<readonly (Pair | undefined)[]>) {
+  constructor(batches: AsyncIterable<readonly (KeyValueView | undefined)[]>) {
     this.#batches = batches[Symbol.asyncIterator]()
   }
 
   /** Whether `next` is known: the next pair, or undefined at the end. */
   get isReady(): boolean {
-    return this.#isDone || this.#at < this.#batch.length
+    return this.#isDone || this.#index < this.#batch.length
   }
 
-  get next(): Pair | undefined {
-    return this.#batch[this.#at]
+  get next(): KeyValueView | undefined {
+    return this.#batch[this.#index]
   }
 
-  take(): Pair | undefined {
-    return this.#batch[this.#at++]
+  take(): KeyValueView | undefined {
+    return this.#batch[this.#index++]
   }
 
   async fill(): Promise<void> {
@@ -163,7 +167,7 @@ class Side {
       const { done = false, value = [] } = await this.#batches.next()
       this.#isDone = done
       this.#batch = done ? [] : value
-      this.#at = 0
+      this.#index = 0
     }
   }
 

@@ -8,12 +8,12 @@
 //
 // Keys are in order. What is not text is base64, in a field whose name says so. A file without its
 // end was cut off, and nothing of it is taken.
-import type { Pair } from '../../protocol/etcd/pair.js'
-import { type Exported, exported, sideOf } from './exported.js'
-import { isWithin, type Level } from './level.js'
-import { newPair } from './pairs.js'
-import { type Detail, SourceError } from './source.js'
-import { beginning, type LineStart, linesFrom, type Text } from './text-lines.js'
+import type { KeyValueView } from '../../protocol/etcd/key-value-view.js'
+import { compareToRange, createExportSource, type ExportSource } from './export-source.js'
+import { isInDirectory, type KeyDirectory } from './key-directory.js'
+import { createKeyValue } from './key-values.js'
+import { type ReadDetail, SourceError } from './source.js'
+import { type LinePosition, readLines, startOfText, type TextInput } from './text-lines.js'
 
 /** Of the format; a file with a higher one was written by a newer version. */
 export const exportVersion = 1
@@ -60,50 +60,55 @@ export interface Row {
 }
 
 /** Rows that follow each other, and where reading can begin to get them again. */
-export interface RowPortion {
-  readonly place: LineStart
+export interface RowBatch {
+  readonly position: LinePosition
   readonly rows: readonly Row[]
 }
 
 /** How a format is read, from a place on that an earlier reading has told. */
-export type ReadRows = (text: Text, from: LineStart) => AsyncIterable<RowPortion>
+export type ReadRows = (text: TextInput, from: LinePosition) => AsyncIterable<RowBatch>
 
-export const jsonRows: ReadRows = async function* (text, from) {
-  for await (const { lines, ...place } of linesFrom(text, from)) {
+export const readJsonRows: ReadRows = async function* (text, from) {
+  for await (const { lines, ...position } of readLines(text, from)) {
     const rows: Row[] = []
-    for (const [at, one] of lines.entries()) {
-      const line = place.line + at
-      if (one.trim() !== '') rows.push({ line, fields: objectOf(one, { name: text.name, line }) })
+    for (const [index, lineText] of lines.entries()) {
+      const line = position.line + index
+      if (lineText.trim() !== '')
+        rows.push({ line, fields: parseJsonLine(lineText, { name: text.name, line }) })
     }
-    yield { place, rows }
+    yield { position, rows }
   }
 }
 
 /** Reads the whole file once, so that a broken one is refused before anything is done. */
-export async function exportFile(
-  text: Text & { close(): Promise<void> },
+export async function openExportFile(
+  text: TextInput & { close(): Promise<void> },
   readRows: ReadRows,
-): Promise<Exported> {
+): Promise<ExportSource> {
   const { name } = text
-  const contents = new Contents(name)
-  for await (const portion of readRows(text, beginning)) contents.add(portion)
-  const { level, revision, count, marks, ttls } = contents.whole()
-  return exported({
-    ...{ name, level, revision, count, ttls },
+  const indexer = new ExportIndexer(name)
+  for await (const batch of readRows(text, startOfText)) indexer.add(batch)
+  const { directory, revision, count, index: keyIndex, ttls } = indexer.finish()
+  return createExportSource({
+    name,
+    directory,
+    revision,
+    count,
+    ttls,
     close: () => text.close(),
     async *pairs(range, { detail = 'keys' } = {}) {
-      let isWhole = false
-      for await (const { rows } of readRows(text, placeOf(marks, range.key))) {
-        const pairs: Pair[] = []
+      let isPastRange = false
+      for await (const { rows } of readRows(text, seekPosition(keyIndex, range.key))) {
+        const kvs: KeyValueView[] = []
         for (const row of rows) {
           if ('tsctlExport' in row.fields) continue
-          const key = 'end' in row.fields ? undefined : keyOf(row, name)
-          const side = key === undefined ? 1 : sideOf(key, range)
-          isWhole ||= side === 1
-          if (key !== undefined && side === 0) pairs.push(pairOf(key, row, { name, detail }))
+          const key = 'end' in row.fields ? undefined : rowKey(row, name)
+          const side = key === undefined ? 1 : compareToRange(key, range)
+          isPastRange ||= side === 1
+          if (key !== undefined && side === 0) kvs.push(rowKeyValue(key, row, { name, detail }))
         }
-        if (pairs.length > 0) yield pairs
-        if (isWhole) return
+        if (kvs.length > 0) yield kvs
+        if (isPastRange) return
       }
       // Keys that are missing now would be deleted by --prune.
       throw new SourceError(`${name} was changed while it was read`)
@@ -112,98 +117,104 @@ export async function exportFile(
 }
 
 /** The first key of a portion, and where that begins. */
-interface Mark {
+interface IndexEntry {
   key: Buffer
-  place: LineStart
+  position: LinePosition
 }
 
 /** Where a reading begins that does not miss the key. */
-function placeOf(marks: readonly Mark[], key: Buffer): LineStart {
-  let [first, behind] = [0, marks.length]
-  while (first < behind) {
-    const middle = (first + behind) >> 1
-    if ((marks[middle]?.key.compare(key) ?? 1) <= 0) first = middle + 1
-    else behind = middle
+function seekPosition(keyIndex: readonly IndexEntry[], key: Buffer): LinePosition {
+  let [low, high] = [0, keyIndex.length]
+  while (low < high) {
+    const middle = (low + high) >> 1
+    if ((keyIndex[middle]?.key.compare(key) ?? 1) <= 0) low = middle + 1
+    else high = middle
   }
-  return marks[first - 1]?.place ?? beginning
+  return keyIndex[low - 1]?.position ?? startOfText
 }
 
-class Contents {
+class ExportIndexer {
   readonly #name: string
-  readonly marks: Mark[] = []
+  readonly index: IndexEntry[] = []
   readonly ttls = new Map<bigint, number | undefined>()
-  level: Level = { prefix: Buffer.alloc(0), separator: Buffer.from('/') }
+  directory: KeyDirectory = { prefix: Buffer.alloc(0), separator: Buffer.from('/') }
   revision = 0
   count = 0
   #header: Fields | undefined
-  #end: unknown
-  #last: Buffer | undefined
+  #endCount: unknown
+  #lastKey: Buffer | undefined
 
   constructor(name: string) {
     this.#name = name
   }
 
-  add({ place, rows }: RowPortion): void {
-    let isMarked = false
+  add({ position, rows }: RowBatch): void {
+    let isIndexed = false
     for (const row of rows) {
       const { line, fields } = row
-      if (this.#end !== undefined) throw wrong(this.#name, line, 'nothing may follow the end')
-      if (this.#header === undefined) this.#begin(fields)
-      else if ('end' in fields) this.#end = fields.end
+      if (this.#endCount !== undefined)
+        throw lineError(this.#name, line, 'nothing may follow the end')
+      if (this.#header === undefined) this.#readHeader(fields)
+      else if ('end' in fields) this.#endCount = fields.end
       else {
-        const key = this.#key(row)
-        if (!isMarked) this.marks.push({ key, place })
-        isMarked = true
+        const key = this.#addKey(row)
+        if (!isIndexed) this.index.push({ key, position })
+        isIndexed = true
       }
     }
   }
 
-  #begin(header: Fields): void {
-    this.#header = checkedHeader(header, this.#name)
-    this.level = levelOf(header)
-    this.revision = revisionOf(header)
+  #readHeader(header: Fields): void {
+    this.#header = validateHeader(header, this.#name)
+    this.directory = headerDirectory(header)
+    this.revision = headerRevision(header)
   }
 
-  #key(row: Row): Buffer {
+  #addKey(row: Row): Buffer {
     const { line, fields } = row
-    const key = keyOf(row, this.#name)
-    if (this.#last !== undefined && this.#last.compare(key) >= 0) {
-      throw wrong(this.#name, line, 'the keys are not in order, or one is there twice')
+    const key = rowKey(row, this.#name)
+    if (this.#lastKey !== undefined && this.#lastKey.compare(key) >= 0) {
+      throw lineError(this.#name, line, 'the keys are not in order, or one is there twice')
     }
-    if (!isWithin(key, this.level)) throw wrong(this.#name, line, 'the key is not below the prefix')
-    if (!hasBytes(fields, 'value')) throw wrong(this.#name, line, noValue(fields))
-    const lease = leaseOf(fields)
+    if (!isInDirectory(key, this.directory))
+      throw lineError(this.#name, line, 'the key is not below the prefix')
+    if (!hasBytes(fields, 'value')) throw lineError(this.#name, line, missingValueMessage(fields))
+    const lease = rowLease(fields)
     if (lease !== 0n) this.ttls.set(lease, typeof fields.ttl === 'number' ? fields.ttl : undefined)
-    this.#last = key
+    this.#lastKey = key
     this.count++
     return key
   }
 
   /** @throws SourceError unless everything that the export had is there */
-  whole(): this {
+  finish(): this {
     if (this.#header === undefined) throw new SourceError(`${this.#name} is empty`)
     const { count } = this.#header
-    const has = `it has ${this.count} keys`
+    const countText = `it has ${this.count} keys`
     let problem: string
-    if (count !== this.count) problem = `${has} of ${String(count)}`
-    else if (this.#end === undefined) problem = 'its last line is missing'
-    else if (this.#end !== count) problem = `${has}, and its last line counts ${String(this.#end)}`
+    if (count !== this.count) problem = `${countText} of ${String(count)}`
+    else if (this.#endCount === undefined) problem = 'its last line is missing'
+    else if (this.#endCount !== count)
+      problem = `${countText}, and its last line counts ${String(this.#endCount)}`
     else return this
     throw new SourceError(`${this.#name} is not complete: ${problem}; was the export interrupted?`)
   }
 }
 
-const noValue = (fields: Fields): string =>
+const missingValueMessage = (fields: Fields): string =>
   'value' in fields ? 'the value is not text; does it lack quotes?' : 'there is no value'
 
-export const wrong = (name: string, line: number, what: string): SourceError =>
-  new SourceError(`${name}, line ${line}: ${what}`)
+export const lineError = (name: string, line: number, problem: string): SourceError =>
+  new SourceError(`${name}, line ${line}: ${problem}`)
 
 /** Most lines. JSON.parse() takes twice as long, and keeps short texts until the memory is full. */
-const plainRow = /^\{"key":"([^"\\\p{Cc}]*)","value":"([^"\\\p{Cc}]*)"\}\r?$/u
+const simpleRowPattern = /^\{"key":"([^"\\\p{Cc}]*)","value":"([^"\\\p{Cc}]*)"\}\r?$/u
 
-export function objectOf(text: string, { name, line }: { name: string; line: number }): Fields {
-  const [, key, value] = plainRow.exec(text) ?? []
+export function parseJsonLine(
+  text: string,
+  { name, line }: { name: string; line: number },
+): Fields {
+  const [, key, value] = simpleRowPattern.exec(text) ?? []
   if (key !== undefined) return { key, value }
   try {
     const value: unknown = JSON.parse(text)
@@ -211,10 +222,10 @@ export function objectOf(text: string, { name, line }: { name: string; line: num
   } catch {
     // Said below.
   }
-  throw wrong(name, line, 'it is not a JSON object')
+  throw lineError(name, line, 'it is not a JSON object')
 }
 
-export function checkedHeader(row: Fields, name: string): Fields {
+export function validateHeader(row: Fields, name: string): Fields {
   if (typeof row.tsctlExport !== 'number') {
     throw new SourceError(`${name} was not written by \`tsctl export\``)
   }
@@ -223,37 +234,37 @@ export function checkedHeader(row: Fields, name: string): Fields {
 }
 
 /** Of a header, which names a prefix and mostly a separator. */
-export function levelOf(header: Fields): Level {
-  const [prefix, separator] = [bytesOf(header, 'prefix'), bytesOf(header, 'separator')]
+export function headerDirectory(header: Fields): KeyDirectory {
+  const [prefix, separator] = [rowBytes(header, 'prefix'), rowBytes(header, 'separator')]
   return {
     prefix: prefix ?? Buffer.alloc(0),
     separator: separator === undefined || separator.length === 0 ? Buffer.from('/') : separator,
   }
 }
 
-export const revisionOf = ({ revision }: Fields): number =>
+export const headerRevision = ({ revision }: Fields): number =>
   typeof revision === 'number' ? revision : 0
 
-function keyOf({ line, fields }: Row, name: string): Buffer {
-  const key = bytesOf(fields, 'key')
+function rowKey({ line, fields }: Row, name: string): Buffer {
+  const key = rowBytes(fields, 'key')
   if (key !== undefined && key.length > 0) return key
-  throw wrong(name, line, 'there is no key')
+  throw lineError(name, line, 'there is no key')
 }
 
 const noBytes = Buffer.alloc(0)
 
-function pairOf(
+function rowKeyValue(
   key: Buffer,
   { line, fields }: Row,
-  { name, detail }: { name: string; detail: Detail },
-): Pair {
-  if (detail === 'keys') return newPair({ key, value: noBytes })
-  const value = bytesOf(fields, 'value')
-  if (value === undefined) throw wrong(name, line, noValue(fields))
-  return newPair({ key, value, lease: leaseOf(fields) })
+  { name, detail }: { name: string; detail: ReadDetail },
+): KeyValueView {
+  if (detail === 'keys') return createKeyValue({ key, value: noBytes })
+  const value = rowBytes(fields, 'value')
+  if (value === undefined) throw lineError(name, line, missingValueMessage(fields))
+  return createKeyValue({ key, value, lease: rowLease(fields) })
 }
 
-export function leaseOf({ lease }: Fields): bigint {
+export function rowLease({ lease }: Fields): bigint {
   const isLeased = typeof lease === 'string' && /^[0-9a-f]{1,16}$/i.test(lease)
   return isLeased ? BigInt.asIntN(64, BigInt(`0x${lease}`)) : 0n
 }
@@ -261,7 +272,7 @@ export function leaseOf({ lease }: Fields): bigint {
 const hasBytes = (row: Fields, field: string): boolean =>
   typeof row[field] === 'string' || typeof row[`${field}Base64`] === 'string'
 
-export function bytesOf(row: Fields, field: string): Buffer | undefined {
+export function rowBytes(row: Fields, field: string): Buffer | undefined {
   const text = row[field]
   if (typeof text === 'string') return Buffer.from(text)
   const base64 = row[`${field}Base64`]

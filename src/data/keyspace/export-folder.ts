@@ -3,23 +3,34 @@
 // they are asked for.
 import path from 'node:path'
 import type { Files } from '../../platform/files.js'
-import type { Pair } from '../../protocol/etcd/pair.js'
+import type { KeyValueView } from '../../protocol/etcd/key-value-view.js'
 import {
-  bytesOf,
-  checkedHeader,
   type Fields,
-  jsonRows,
-  leaseOf,
-  levelOf,
-  revisionOf,
-  wrong,
+  headerDirectory,
+  headerRevision,
+  lineError,
+  readJsonRows,
+  rowBytes,
+  rowLease,
+  validateHeader,
 } from './export-file.js'
-import { type Contents, type Exported, exported, sideOf } from './exported.js'
-import { folderKeysMax, isNoKey, keyOfNames, listName, newName } from './file-names.js'
-import { basis, type Level } from './level.js'
-import { newPair } from './pairs.js'
+import {
+  compareToRange,
+  createExportSource,
+  type ExportContents,
+  type ExportSource,
+} from './export-source.js'
+import {
+  fileNamesToKey,
+  folderKeysMax,
+  isIgnoredName,
+  metadataFileName,
+  stagingName,
+} from './file-names.js'
+import { childPrefix, type KeyDirectory } from './key-directory.js'
+import { createKeyValue } from './key-values.js'
 import { SourceError } from './source.js'
-import { beginning, textOf } from './text-lines.js'
+import { startOfText, textFromBuffer } from './text-lines.js'
 
 interface FolderOptions {
   files: Files
@@ -29,31 +40,35 @@ interface FolderOptions {
 }
 
 /** Fails for whatever could not be read later. */
-export async function exportFolder(options: FolderOptions): Promise<Exported> {
+export async function openExportFolder(options: FolderOptions): Promise<ExportSource> {
   const { files, folder, mayLackFiles } = options
-  const list = await readList(files, folder)
-  const found = await keyFiles(files, folder, list.level)
-  if (found.length === 0 && list.count > 0) throw new SourceError(`${folder} has no files of keys`)
-  if (!mayLackFiles && found.length < list.count) {
-    const problem = `${folder} has ${found.length} of the ${list.count} keys of the export`
-    const way = `set "count" in ${path.join(folder, listName)} if you removed some on purpose`
-    throw new SourceError(`${problem}; ${way}`)
+  const metadata = await readMetadata(files, folder)
+  const entries = await findKeyFiles(files, folder, metadata.directory)
+  if (entries.length === 0 && metadata.count > 0)
+    throw new SourceError(`${folder} has no files of keys`)
+  if (!mayLackFiles && entries.length < metadata.count) {
+    const problem = `${folder} has ${entries.length} of the ${metadata.count} keys of the export`
+    const advice = `set "count" in ${path.join(folder, metadataFileName)} if you removed some on purpose`
+    throw new SourceError(`${problem}; ${advice}`)
   }
-  const pairOf = async ({ key, file }: KeyFile): Promise<Pair> => {
+  const readKeyValue = async ({ key, file }: KeyFile): Promise<KeyValueView> => {
     const content = await files.readFile(file)
-    const { lease = 0n, endsLine = false } = list.keys.get(key.toString('latin1')) ?? {}
-    return newPair({ key, value: endsLine ? content : withoutLineEnd(content), lease })
+    const { lease = 0n, endsLine = false } = metadata.keys.get(key.toString('latin1')) ?? {}
+    return createKeyValue({ key, value: endsLine ? content : stripLineEnding(content), lease })
   }
-  return exported({
-    ...{ name: folder, level: list.level, revision: list.revision, count: found.length },
-    ttls: list.ttls,
+  return createExportSource({
+    name: folder,
+    directory: metadata.directory,
+    revision: metadata.revision,
+    count: entries.length,
+    ttls: metadata.ttls,
     close: async () => undefined,
     async *pairs(range, { detail = 'keys' } = {}) {
-      const within = found.filter(({ key }) => sideOf(key, range) === 0)
-      for (let at = 0; at < within.length; at += batchMax) {
-        const some = within.slice(at, at + batchMax)
-        if (detail !== 'keys') yield await Promise.all(some.map(pairOf))
-        else yield some.map(({ key }) => newPair({ key, value: noBytes }))
+      const inRange = entries.filter(({ key }) => compareToRange(key, range) === 0)
+      for (let at = 0; at < inRange.length; at += batchMax) {
+        const batch = inRange.slice(at, at + batchMax)
+        if (detail !== 'keys') yield await Promise.all(batch.map(readKeyValue))
+        else yield batch.map(({ key }) => createKeyValue({ key, value: noBytes }))
       }
     },
   })
@@ -62,36 +77,39 @@ export async function exportFolder(options: FolderOptions): Promise<Exported> {
 const noBytes = Buffer.alloc(0)
 
 /** The one that editors add, on Windows of two bytes. */
-function withoutLineEnd(content: Buffer): Buffer {
+function stripLineEnding(content: Buffer): Buffer {
   if (content.at(-1) !== 0x0a) return content
   return content.subarray(0, content.at(-2) === 0x0d ? -2 : -1)
 }
 
 const batchMax = 64
 
-interface List extends Omit<Contents, 'name' | 'pairs' | 'close'> {
+interface FolderMetadata extends Omit<ExportContents, 'name' | 'pairs' | 'close'> {
   /** By key, as latin1. */
   keys: ReadonlyMap<string, { lease: bigint; endsLine: boolean }>
 }
 
-async function readList(files: Files, folder: string): Promise<List> {
-  const name = path.join(folder, listName)
+async function readMetadata(files: Files, folder: string): Promise<FolderMetadata> {
+  const name = path.join(folder, metadataFileName)
   if (!(await files.exists(name))) {
     const problem = `${folder} was not written by \`tsctl export --to-dir\``
-    throw new SourceError(`${problem}, or that was interrupted: it has no ${listName}`)
+    throw new SourceError(`${problem}, or that was interrupted: it has no ${metadataFileName}`)
   }
   const keys = new Map<string, { lease: bigint; endsLine: boolean }>()
   const ttls = new Map<bigint, number | undefined>()
   let header: Fields | undefined
-  let isWhole = false
-  for await (const { rows } of jsonRows(textOf(name, await files.readFile(name)), beginning)) {
+  let isComplete = false
+  for await (const { rows } of readJsonRows(
+    textFromBuffer(name, await files.readFile(name)),
+    startOfText,
+  )) {
     for (const { line, fields } of rows) {
-      if (header === undefined) header = checkedHeader(fields, name)
-      else if ('end' in fields) isWhole = true
+      if (header === undefined) header = validateHeader(fields, name)
+      else if ('end' in fields) isComplete = true
       else {
-        const key = bytesOf(fields, 'key')
-        if (key === undefined) throw wrong(name, line, 'there is no key')
-        const lease = leaseOf(fields)
+        const key = rowBytes(fields, 'key')
+        if (key === undefined) throw lineError(name, line, 'there is no key')
+        const lease = rowLease(fields)
         keys.set(key.toString('latin1'), { lease, endsLine: fields.endsLine === true })
         if (lease !== 0n) {
           ttls.set(lease, typeof fields.ttl === 'number' ? fields.ttl : undefined)
@@ -99,10 +117,10 @@ async function readList(files: Files, folder: string): Promise<List> {
       }
     }
   }
-  if (header === undefined || !isWhole) throw new SourceError(`${name} is not complete`)
+  if (header === undefined || !isComplete) throw new SourceError(`${name} is not complete`)
   const { count } = header
-  if (typeof count !== 'number') throw wrong(name, 1, 'there is no count')
-  return { level: levelOf(header), revision: revisionOf(header), count, keys, ttls }
+  if (typeof count !== 'number') throw lineError(name, 1, 'there is no count')
+  return { directory: headerDirectory(header), revision: headerRevision(header), count, keys, ttls }
 }
 
 interface KeyFile {
@@ -111,61 +129,70 @@ interface KeyFile {
 }
 
 /** In key order. */
-async function keyFiles(files: Files, folder: string, of: Level): Promise<KeyFile[]> {
-  const top = await files.realPath(folder)
-  const level = { basis: basis(of), separator: of.separator }
-  const found: KeyFile[] = []
-  const keyFile = (place: readonly string[]): KeyFile => {
-    const file = path.join(folder, ...place)
-    const key = keyOfNames(place, level)
+async function findKeyFiles(
+  files: Files,
+  folder: string,
+  directory: KeyDirectory,
+): Promise<KeyFile[]> {
+  const realRoot = await files.realPath(folder)
+  const keyLayout = { basis: childPrefix(directory), separator: directory.separator }
+  const entries: KeyFile[] = []
+  const toKeyFile = (segments: readonly string[]): KeyFile => {
+    const file = path.join(folder, ...segments)
+    const key = fileNamesToKey(segments, keyLayout)
     if (key !== undefined && key.length > 0) return { key, file }
     throw new SourceError(`${file}: a % in a name stands before two hexadecimal digits`)
   }
   const walk = async (parents: readonly string[]): Promise<void> => {
-    const isOwn = (name: string): boolean =>
-      parents.length === 0 && (name === listName || name === newName)
-    const all = await files.list(path.join(folder, ...parents))
-    const names = all.filter((name) => !isOwn(name) && !isNoKey(name))
-    if (found.length + names.length > folderKeysMax) {
+    const isReserved = (name: string): boolean =>
+      parents.length === 0 && (name === metadataFileName || name === stagingName)
+    const allNames = await files.list(path.join(folder, ...parents))
+    const names = allNames.filter((name) => !isReserved(name) && !isIgnoredName(name))
+    if (entries.length + names.length > folderKeysMax) {
       throw new SourceError(`${folder} has over ${folderKeysMax} files, too many for an export`)
     }
     for (let at = 0; at < names.length; at += batchMax) {
-      const some = names.slice(at, at + batchMax).map((name) => [...parents, name])
-      const kinds = await Promise.all(some.map((place) => kindOf(files, folder, { top, place })))
-      for (const [index, place] of some.entries()) {
-        if (kinds[index] === 'folder') await walk(place)
-        else found.push(keyFile(place))
+      const batch = names.slice(at, at + batchMax).map((name) => [...parents, name])
+      const kinds = await Promise.all(
+        batch.map((segments) => checkEntry(files, folder, { top: realRoot, place: segments })),
+      )
+      for (const [index, segments] of batch.entries()) {
+        if (kinds[index] === 'folder') await walk(segments)
+        else entries.push(toKeyFile(segments))
       }
     }
   }
   await walk([])
-  found.sort((one, other) => one.key.compare(other.key))
-  const twice = found.find(({ key }, at) => found[at + 1]?.key.equals(key))
-  if (twice !== undefined) throw new SourceError(`${twice.file}: another file has the same key`)
-  return found
+  entries.sort((one, other) => one.key.compare(other.key))
+  const duplicate = entries.find(({ key }, at) => entries[at + 1]?.key.equals(key))
+  if (duplicate !== undefined)
+    throw new SourceError(`${duplicate.file}: another file has the same key`)
+  return entries
 }
 
 /** More than any server takes for a value. */
 const valueBytesMax = 64 * 1024 * 1024
 
 /** Opens each file once, so that one which cannot be read is known before anything is written. */
-async function kindOf(
+async function checkEntry(
   files: Files,
   folder: string,
-  { top, place }: { top: string; place: readonly string[] },
+  { top: realRoot, place: segments }: { top: string; place: readonly string[] },
 ): Promise<'folder' | 'file'> {
-  const file = path.join(folder, ...place)
-  const found = await files.stat(file)
-  if (found === undefined) throw new SourceError(`${file} is a link that leads nowhere`)
-  const real = await files.realPath(file)
-  const isLink = real !== path.join(top, ...place)
-  if (isLink && (found.isDirectory || !real.startsWith(top + path.sep))) {
-    throw new SourceError(`${file} is a link ${found.isDirectory ? 'to a folder' : `to ${real}`}`)
+  const file = path.join(folder, ...segments)
+  const stats = await files.stat(file)
+  if (stats === undefined) throw new SourceError(`${file} is a link that leads nowhere`)
+  const realPath = await files.realPath(file)
+  const isLink = realPath !== path.join(realRoot, ...segments)
+  if (isLink && (stats.isDirectory || !realPath.startsWith(realRoot + path.sep))) {
+    throw new SourceError(
+      `${file} is a link ${stats.isDirectory ? 'to a folder' : `to ${realPath}`}`,
+    )
   }
-  if (found.isDirectory) return 'folder'
-  if (!found.isFile) throw new SourceError(`${file} is not a file`)
-  if (found.size > valueBytesMax) {
-    throw new SourceError(`${file} has ${found.size} bytes, too many for a value`)
+  if (stats.isDirectory) return 'folder'
+  if (!stats.isFile) throw new SourceError(`${file} is not a file`)
+  if (stats.size > valueBytesMax) {
+    throw new SourceError(`${file} has ${stats.size} bytes, too many for a value`)
   }
   await (await files.open(file, 'read')).close()
   return 'file'

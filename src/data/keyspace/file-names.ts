@@ -10,40 +10,40 @@
 // Names that begin with a dot or end with ~ are no keys: editors, git and systems leave such files.
 import { isUtf8 } from 'node:buffer'
 
-const [ofFolder, ofNothing, goesOn] = ['%value', '%empty', '%more'] as const
+const [valueMarker, emptyMarker, continuationMarker] = ['%value', '%empty', '%more'] as const
 
 /** Bytes; most systems allow 255, encrypted folders 143. */
 const nameBytesMax = 140
 
 /** The path of a key below the level; undefined: of the key that is named like the level. */
-export function fileNames(key: Buffer | undefined, separator: Buffer): string[] {
-  if (key === undefined) return [ofFolder]
-  return split(key, separator).flatMap(namesOf)
+export function keyToFileNames(key: Buffer | undefined, separator: Buffer): string[] {
+  if (key === undefined) return [valueMarker]
+  return split(key, separator).flatMap(encodeSegment)
 }
 
 /** Where a key moves when others turn up below it. */
-export const nameInFolder = ofFolder
+export const valueFileName = valueMarker
 
-export const isNoKey = (name: string): boolean => name.startsWith('.') || name.endsWith('~')
+export const isIgnoredName = (name: string): boolean => name.startsWith('.') || name.endsWith('~')
 
 /** Undefined: the path is that of no key. */
-export function keyOfNames(
+export function fileNamesToKey(
   names: readonly string[],
   { basis, separator }: { basis: Buffer; separator: Buffer },
 ): Buffer | undefined {
   const parts: Buffer[] = [basis]
   for (const [at, name] of names.entries()) {
     const isLast = at === names.length - 1
-    if (name === ofFolder && isLast) {
+    if (name === valueMarker && isLast) {
       const folder = Buffer.concat(parts)
       // What the level is called; the level of all keys is called nothing.
       return folder.length === 0 ? undefined : folder.subarray(0, -separator.length)
     }
-    const isPart = name.endsWith(goesOn) && !isLast
-    const bytes = bytesOfName(isPart ? name.slice(0, -goesOn.length) : name)
+    const isContinued = name.endsWith(continuationMarker) && !isLast
+    const bytes = decodeName(isContinued ? name.slice(0, -continuationMarker.length) : name)
     if (bytes === undefined) return undefined
     parts.push(bytes)
-    if (!isPart && !isLast) parts.push(separator)
+    if (!isContinued && !isLast) parts.push(separator)
   }
   return Buffer.concat(parts)
 }
@@ -58,28 +58,30 @@ function split(key: Buffer, separator: Buffer): Buffer[] {
   return [...parts, key.subarray(from)]
 }
 
-const hex = (text: string | Buffer): string =>
+const percentEncode = (text: string | Buffer): string =>
   Buffer.from(text).toString('hex').toUpperCase().replace(/../g, '%$&')
 
 /** Windows has devices of these names, in every folder and with every ending. */
-const device = /^(con|prn|aux|nul|com\d|lpt\d)(?=\.|$)/i
+const windowsDevicePattern = /^(con|prn|aux|nul|com\d|lpt\d)(?=\.|$)/i
 
-function namesOf(part: Buffer): string[] {
-  if (part.length === 0) return [ofNothing]
-  const characters = isUtf8(part) ? charactersOf(part.toString()) : [...part].map(byteText)
+function encodeSegment(segment: Buffer): string[] {
+  if (segment.length === 0) return [emptyMarker]
+  const characters = isUtf8(segment)
+    ? escapeCharacters(segment.toString())
+    : [...segment].map(escapeByte)
   if (characters.join('').length <= nameBytesMax) {
     const name = characters
       .join('')
-      .replace(/^[. ]|[. ~]$/g, hex)
-      .replace(device, (found) => hex(found.slice(0, 1)) + found.slice(1))
+      .replace(/^[. ]|[. ~]$/g, percentEncode)
+      .replace(windowsDevicePattern, (match) => percentEncode(match.slice(0, 1)) + match.slice(1))
     if (Buffer.byteLength(name) <= nameBytesMax) return [name]
   }
   const names: string[] = []
   let name = ''
   for (const character of characters) {
-    const next = /^[. ~]$/.test(character) ? hex(character) : character
+    const next = /^[. ~]$/.test(character) ? percentEncode(character) : character
     if (Buffer.byteLength(name + next) > nameBytesMax) {
-      names.push(name + goesOn)
+      names.push(name + continuationMarker)
       name = ''
     }
     name += next
@@ -87,23 +89,23 @@ function namesOf(part: Buffer): string[] {
   return [...names, name]
 }
 
-const byteText = (byte: number): string =>
-  byte < 0x80 ? asciiText(String.fromCharCode(byte)) : hex(Buffer.of(byte))
+const escapeByte = (byte: number): string =>
+  byte < 0x80 ? escapeAscii(String.fromCharCode(byte)) : percentEncode(Buffer.of(byte))
 
 // biome-ignore lint/suspicious/noControlCharactersInRegex: file systems refuse them.
-const refused = /[\x00-\x1f\x7f<>:"/\\|?*%]/
+const forbiddenPattern = /[\x00-\x1f\x7f<>:"/\\|?*%]/
 
-const asciiText = (character: string): string =>
-  refused.test(character) ? hex(character) : character
+const escapeAscii = (character: string): string =>
+  forbiddenPattern.test(character) ? percentEncode(character) : character
 
 /** Letters that have no second form, by case or composition, which a system could choose. */
-function charactersOf(text: string): string[] {
-  const isStable = text.normalize('NFC') === text
+function escapeCharacters(text: string): string[] {
+  const isNormalized = text.normalize('NFC') === text
   return Array.from(text, (character) => {
-    if (character < '\x80') return asciiText(character)
+    if (character < '\x80') return escapeAscii(character)
     const isLetter = /^[\p{L}\p{N}]$/u.test(character)
-    const isSmall = character.toUpperCase().toLowerCase() === character
-    return isStable && isLetter && isSmall ? character : hex(character)
+    const survivesCaseFolding = character.toUpperCase().toLowerCase() === character
+    return isNormalized && isLetter && survivesCaseFolding ? character : percentEncode(character)
   })
 }
 
@@ -111,11 +113,11 @@ function charactersOf(text: string): string[] {
 export function distinctName(name: string, other: string): string {
   const at = Array.from(name).findIndex((letter, index) => letter !== Array.from(other)[index])
   const letters = Array.from(name)
-  return letters.map((letter, index) => (index === at ? hex(letter) : letter)).join('')
+  return letters.map((letter, index) => (index === at ? percentEncode(letter) : letter)).join('')
 }
 
-function bytesOfName(name: string): Buffer | undefined {
-  if (name === ofNothing) return Buffer.alloc(0)
+function decodeName(name: string): Buffer | undefined {
+  if (name === emptyMarker) return Buffer.alloc(0)
   const parts: Buffer[] = []
   // A system may hand out composed letters in parts.
   for (const [text] of name.normalize('NFC').matchAll(/%[0-9a-f]{2}|%|[^%]+/gi)) {
@@ -136,9 +138,9 @@ function bytesOfName(name: string): Buffer | undefined {
  * It has a line for keys with a lease and for values that end with a line end. Everywhere else the
  * one that editors add to a file is left out.
  */
-export const listName = '%export.jsonl'
+export const metadataFileName = '%export.jsonl'
 /** An export that is under way. */
-export const newName = '%new'
+export const stagingName = '%new'
 
 /**
  * Files of keys in a folder. Their names are kept in memory, and systems take milliseconds for

@@ -7,16 +7,24 @@
 import { openEnd } from '../../connection/key-range.js'
 import type { PastSpan } from '../../connection/past-events.js'
 import type { Clock } from '../../platform/clock.js'
-import type { Change } from '../../protocol/etcd/pair.js'
-import { type Chain, lastFile } from '../backup/chain.js'
-import { followedIn, otherHistory, positionOf } from '../backup/cluster.js'
-import { isSame, seamAfter, seamOf } from '../backup/seam.js'
+import type { Change } from '../../protocol/etcd/key-value-view.js'
+import { type Chain, lastSegment } from '../backup/chain.js'
+import {
+  fetchClusterPosition,
+  historyMismatch,
+  recordedPositionOf,
+} from '../backup/cluster-queries.js'
+import {
+  checksumsAfter,
+  checksumsEqual,
+  readLastRevisionChecksums,
+} from '../backup/last-revision-checksums.js'
 import type { Store } from '../backup/store.js'
-import type { KeyTexts, Running } from './source.js'
-import { touchedKeys } from './touched-keys.js'
+import type { Latin1Keys, LiveCluster } from './source.js'
+import { findTouchedKeys } from './touched-keys.js'
 
 /** Of what came since, with its values. */
-const bytesMax = 16 * 1024 * 1024
+const watchBytesMax = 16 * 1024 * 1024
 
 /** To ask a restored cluster more often would take longer than to compare all its keys. */
 const samplesMax = 3
@@ -24,7 +32,7 @@ const samplesMax = 3
 /** A member that says nothing can be read all the same. */
 const call = { deadlineMs: 2000 }
 
-interface Followed {
+interface BackupDeps {
   store: Store
   chain: Chain
   history: string
@@ -35,33 +43,39 @@ interface Followed {
  * Keys that were changed since the backup ends, up to the revision of the cluster. Undefined: there
  * are more than `keysMax` changes, or nothing says that this is the cluster that was followed.
  */
-export async function changedSince(
-  { store, chain, history, clock }: Followed,
-  running: Running,
+export async function keysChangedSinceBackup(
+  { store, chain, history, clock }: BackupDeps,
+  cluster: LiveCluster,
   keysMax: number,
-): Promise<KeyTexts | undefined> {
-  const newest = lastFile(chain)
-  const seam = newest?.begin.history === history ? await seamOf(store, chain) : undefined
-  if (newest === undefined || seam === undefined) return undefined
-  const { connection } = running
-  const revision = await running.revision()
-  const known = followedIn(newest)
-  const asked = positionOf({ connection, clock }, { revision, known, samplesMax })
+): Promise<Latin1Keys | undefined> {
+  const newest = lastSegment(chain)
+  const checksums =
+    newest?.header.history === history ? await readLastRevisionChecksums(store, chain) : undefined
+  if (newest === undefined || checksums === undefined) return undefined
+  const { connection } = cluster
+  const revision = await cluster.revision()
+  const known = recordedPositionOf(newest)
+  const pendingPosition = fetchClusterPosition(
+    { connection, clock },
+    { revision, recorded: known, maxSamples: samplesMax },
+  )
   // Whoever may not ask for it may read the keys all the same.
-  const position = await asked.catch(() => undefined)
-  if (position === undefined || otherHistory(known, position) !== undefined) return undefined
-  const again: Change[] = []
-  async function* past(span: PastSpan) {
+  const position = await pendingPosition.catch(() => undefined)
+  if (position === undefined || historyMismatch(known, position) !== undefined) return undefined
+  const lastRevisionChanges: Change[] = []
+  async function* readChanges(span: PastSpan) {
     // Behind a compaction a deletion may be gone, and a watch would wait for it.
     await connection.rangeRaw({ key: openEnd, revision: String(span.from - 1) }, call)
     for await (const changes of connection.pastEvents(span, call)) {
-      again.push(...changes.filter((change) => change.revision === span.from))
+      lastRevisionChanges.push(...changes.filter((change) => change.revision === span.from))
       yield changes
     }
   }
-  const span = { first: seam.revision, last: Math.max(seam.revision, revision) }
-  const limits = { newest: position.revision, changesMax: keysMax, bytesMax }
-  const all = { key: openEnd, range_end: openEnd }
-  const touched = await touchedKeys(past, { ranges: [all], span, ...limits })
-  return isSame(seam, seamAfter(undefined, again)) ? touched : undefined
+  const span = { first: checksums.revision, last: Math.max(checksums.revision, revision) }
+  const limits = { newest: position.revision, changesMax: keysMax, bytesMax: watchBytesMax }
+  const allKeys = { key: openEnd, range_end: openEnd }
+  const touched = await findTouchedKeys(readChanges, { ranges: [allKeys], span, ...limits })
+  return checksumsEqual(checksums, checksumsAfter(undefined, lastRevisionChanges))
+    ? touched
+    : undefined
 }

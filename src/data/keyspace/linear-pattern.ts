@@ -12,235 +12,249 @@
 // cannot be followed like this.
 
 /** One character that an expression matches at one place: `a`, `\d`, `[^/]`, `.`. */
-type Single = (character: string) => boolean
+type CharMatcher = (character: string) => boolean
 
-type Node =
-  | { kind: 'single'; single: Single }
-  | { kind: 'edge'; edge: Edge }
-  | { kind: 'sequence'; parts: readonly Node[] }
-  | { kind: 'choice'; parts: readonly Node[] }
-  | { kind: 'repeat'; part: Node; min: number; max: number }
+type AstNode =
+  | { kind: 'single'; single: CharMatcher }
+  | { kind: 'edge'; edge: Assertion }
+  | { kind: 'sequence'; parts: readonly AstNode[] }
+  | { kind: 'choice'; parts: readonly AstNode[] }
+  | { kind: 'repeat'; part: AstNode; min: number; max: number }
 
 /** Between two characters: `^`, `$`, `\b`, `\B`. */
-type Edge = '^' | '$' | 'b' | 'B'
+type Assertion = '^' | '$' | 'b' | 'B'
 
 /** What stands beside an edge. */
-const beside = { nothing: 0, newline: 1, word: 2, other: 3 } as const
-type Beside = (typeof beside)[keyof typeof beside]
+const charKind = { nothing: 0, newline: 1, word: 2, other: 3 } as const
+type CharKind = (typeof charKind)[keyof typeof charKind]
 
 /** Where the following of an expression is. */
-type Step =
-  | { readonly kind: 'single'; readonly single: Single; readonly next: Step }
-  | { readonly kind: 'edge'; readonly edge: Edge; readonly next: Step }
-  | { readonly kind: 'fork'; readonly next: Step[] }
+type NfaNode =
+  | { readonly kind: 'single'; readonly single: CharMatcher; readonly next: NfaNode }
+  | { readonly kind: 'edge'; readonly edge: Assertion; readonly next: NfaNode }
+  | { readonly kind: 'fork'; readonly next: NfaNode[] }
   | { readonly kind: 'end' }
 
-interface State {
-  readonly places: readonly Step[]
-  readonly before: Beside
+interface DfaState {
+  readonly nodes: readonly NfaNode[]
+  readonly before: CharKind
   /** Where a character leads, by its code; 'found': no other one matters. */
-  readonly next: Map<number, State | 'found'>
+  readonly next: Map<number, DfaState | 'found'>
   /** The same for the first 128, which are most. */
-  readonly quick: (State | 'found' | undefined)[]
+  readonly asciiNext: (DfaState | 'found' | undefined)[]
   /** Whether the text may end here. */
-  isEnd: boolean | undefined
+  matchesAtEnd: boolean | undefined
 }
 
 /** Of an expression with its repetitions written out, as of `(a{1,99}){1,99}`. */
-const placesMax = 10_000
+const nfaNodesMax = 10_000
 
 /** States that are remembered; then it begins anew. */
 const statesMax = 2000
 
 /** Undefined: it looks around or back, or is too large. The expression itself is a right one. */
-export function linearPattern(expression: RegExp): { test(text: string): boolean } | undefined {
+export function compileLinearPattern(
+  expression: RegExp,
+): { test(text: string): boolean } | undefined {
   try {
-    const node = new Reader(expression).choice()
-    return new Follower(node, expression)
+    const node = new RegexParser(expression).parseChoice()
+    return new LazyDfa(node, expression)
   } catch (error) {
-    if (error instanceof CannotFollow) return undefined
+    if (error instanceof UnsupportedPatternError) return undefined
     throw error
   }
 }
 
-class CannotFollow extends Error {}
+class UnsupportedPatternError extends Error {}
 
-class Reader {
+class RegexParser {
   readonly #characters: readonly string[]
   readonly #flags: string
-  #at = 0
+  #position = 0
 
   constructor({ source, flags, unicode }: RegExp) {
     this.#characters = unicode ? [...source] : source.split('')
     this.#flags = flags.replace('m', '')
   }
 
-  choice(): Node {
-    const parts = [this.#sequence()]
-    while (this.#takes('|')) parts.push(this.#sequence())
+  parseChoice(): AstNode {
+    const parts = [this.#parseSequence()]
+    while (this.#consume('|')) parts.push(this.#parseSequence())
     return { kind: 'choice', parts }
   }
 
-  #sequence(): Node {
-    const parts: Node[] = []
-    while (this.#at < this.#characters.length && !'|)'.includes(this.#next)) {
-      parts.push(this.#repeated(this.#atom()))
+  #parseSequence(): AstNode {
+    const parts: AstNode[] = []
+    while (this.#position < this.#characters.length && !'|)'.includes(this.#next)) {
+      parts.push(this.#parseQuantifier(this.#parseAtom()))
     }
     return { kind: 'sequence', parts }
   }
 
   get #next(): string {
-    return this.#characters[this.#at] ?? ''
+    return this.#characters[this.#position] ?? ''
   }
 
-  #takes(text: string): boolean {
-    const isThere = this.#characters.slice(this.#at, this.#at + text.length).join('') === text
-    if (isThere) this.#at += text.length
-    return isThere
+  #consume(text: string): boolean {
+    const isMatch =
+      this.#characters.slice(this.#position, this.#position + text.length).join('') === text
+    if (isMatch) this.#position += text.length
+    return isMatch
   }
 
-  #atom(): Node {
-    if (this.#takes('(')) return this.#group()
-    if (this.#takes('^')) return { kind: 'edge', edge: '^' }
-    if (this.#takes('$')) return { kind: 'edge', edge: '$' }
-    if (this.#takes('\\b')) return { kind: 'edge', edge: 'b' }
-    if (this.#takes('\\B')) return { kind: 'edge', edge: 'B' }
-    const from = this.#at
-    if (this.#next === '[') this.#skipSet()
+  #parseAtom(): AstNode {
+    if (this.#consume('(')) return this.#parseGroup()
+    if (this.#consume('^')) return { kind: 'edge', edge: '^' }
+    if (this.#consume('$')) return { kind: 'edge', edge: '$' }
+    if (this.#consume('\\b')) return { kind: 'edge', edge: 'b' }
+    if (this.#consume('\\B')) return { kind: 'edge', edge: 'B' }
+    const from = this.#position
+    if (this.#next === '[') this.#skipCharacterClass()
     else if (this.#next === '\\') this.#skipEscape()
-    else this.#at++
-    return { kind: 'single', single: this.#single(this.#characters.slice(from, this.#at).join('')) }
+    else this.#position++
+    return {
+      kind: 'single',
+      single: this.#charMatcher(this.#characters.slice(from, this.#position).join('')),
+    }
   }
 
-  #group(): Node {
-    if (this.#takes('?') && !this.#takes(':')) {
-      const isNamed = this.#takes('<') && this.#next !== '=' && this.#next !== '!'
-      if (!isNamed) throw new CannotFollow()
-      while (!this.#takes('>')) this.#at++
+  #parseGroup(): AstNode {
+    if (this.#consume('?') && !this.#consume(':')) {
+      const isNamed = this.#consume('<') && this.#next !== '=' && this.#next !== '!'
+      if (!isNamed) throw new UnsupportedPatternError()
+      while (!this.#consume('>')) this.#position++
     }
-    const inner = this.choice()
-    this.#at++
+    const inner = this.parseChoice()
+    this.#position++
     return inner
   }
 
-  #skipSet(): void {
-    for (this.#at++; this.#next !== ']'; this.#at++) if (this.#next === '\\') this.#at++
-    this.#at++
+  #skipCharacterClass(): void {
+    for (this.#position++; this.#next !== ']'; this.#position++)
+      if (this.#next === '\\') this.#position++
+    this.#position++
   }
 
   #skipEscape(): void {
-    const rest = this.#characters.slice(this.#at, this.#at + escapeMax).join('')
-    if (/^\\([1-9]|0\d|k)/.test(rest)) throw new CannotFollow()
+    const rest = this.#characters.slice(this.#position, this.#position + lookaheadMax).join('')
+    if (/^\\([1-9]|0\d|k)/.test(rest)) throw new UnsupportedPatternError()
     const isUnicode = this.#flags.includes('u')
-    const [whole = ''] = (isUnicode ? unicodeEscape : escapeOf).exec(rest) ?? []
-    this.#at += isUnicode ? [...whole].length : whole.length
+    const [matchedText = ''] = (isUnicode ? unicodeEscapePattern : escapePattern).exec(rest) ?? []
+    this.#position += isUnicode ? [...matchedText].length : matchedText.length
   }
 
-  #single(source: string): Single {
+  #charMatcher(source: string): CharMatcher {
     const expression = new RegExp(`^(?:${source})$`, this.#flags)
-    const known = new Map<string, boolean>()
+    const cache = new Map<string, boolean>()
     return (character) => {
-      const before = known.get(character)
-      if (before !== undefined) return before
-      if (known.size > statesMax) known.clear()
-      const isIt = expression.test(character)
-      known.set(character, isIt)
-      return isIt
+      const cached = cache.get(character)
+      if (cached !== undefined) return cached
+      if (cache.size > statesMax) cache.clear()
+      const isMatch = expression.test(character)
+      cache.set(character, isMatch)
+      return isMatch
     }
   }
 
-  #repeated(part: Node): Node {
-    const rest = this.#characters.slice(this.#at, this.#at + escapeMax).join('')
-    const [whole, sign, from, more, to] = /^(?:([*+?])|\{(\d+)(,(\d*))?\})\??/.exec(rest) ?? []
-    if (whole === undefined) return part
-    this.#at += whole.length
-    if (sign !== undefined) {
-      return { kind: 'repeat', part, min: sign === '+' ? 1 : 0, max: sign === '?' ? 1 : Infinity }
+  #parseQuantifier(part: AstNode): AstNode {
+    const rest = this.#characters.slice(this.#position, this.#position + lookaheadMax).join('')
+    const [matchedText, operator, from, comma, to] =
+      /^(?:([*+?])|\{(\d+)(,(\d*))?\})\??/.exec(rest) ?? []
+    if (matchedText === undefined) return part
+    this.#position += matchedText.length
+    if (operator !== undefined) {
+      return {
+        kind: 'repeat',
+        part,
+        min: operator === '+' ? 1 : 0,
+        max: operator === '?' ? 1 : Infinity,
+      }
     }
     const min = Number(from)
-    return { kind: 'repeat', part, min, max: more === undefined ? min : Number(to || Infinity) }
+    return { kind: 'repeat', part, min, max: comma === undefined ? min : Number(to || Infinity) }
   }
 }
 
 /** Longer than any escape and any number of repetitions that could be followed. */
-const escapeMax = 64
+const lookaheadMax = 64
 
-const escapeOf = /^\\(?:u[\da-f]{4}|x[\da-f]{2}|c[a-z]|.)/is
+const escapePattern = /^\\(?:u[\da-f]{4}|x[\da-f]{2}|c[a-z]|.)/is
 
 /** One character may be written as two halves. */
-const unicodeEscape =
+const unicodeEscapePattern =
   /^\\(?:u\{[^}]*\}|ud[89ab]\w{2}\\ud[c-f]\w{2}|u\w{4}|x\w{2}|c[a-z]|p\{[^}]*\}|.)/isu
 
-class Follower {
-  readonly #start: Step
+class LazyDfa {
+  readonly #start: NfaNode
   readonly #isMultiline: boolean
   readonly #isUnicode: boolean
-  readonly #isWord: Single
+  readonly #isWord: CharMatcher
   /** Without edges it does not matter what stands beside them. */
-  readonly #edges = new Set<Edge>()
-  #placeCount = 0
-  #states = new Map<string, State>()
-  readonly #numbers = new Map<Step, number>()
-  #first: State
+  readonly #assertions = new Set<Assertion>()
+  #nodeCount = 0
+  #states = new Map<string, DfaState>()
+  readonly #nodeIds = new Map<NfaNode, number>()
+  #initialState: DfaState
 
-  constructor(node: Node, { flags, multiline, unicode }: RegExp) {
+  constructor(node: AstNode, { flags, multiline, unicode }: RegExp) {
     this.#isMultiline = multiline
     this.#isUnicode = unicode
-    const word = new RegExp('^\\w$', flags)
-    this.#isWord = (character) => word.test(character)
-    this.#start = this.#placed(node, { kind: 'end' })
-    this.#first = this.#state([], beside.nothing)
+    const wordPattern = new RegExp('^\\w$', flags)
+    this.#isWord = (character) => wordPattern.test(character)
+    this.#start = this.#compile(node, { kind: 'end' })
+    this.#initialState = this.#internState([], charKind.nothing)
   }
 
   test(text: string): boolean {
-    let state = this.#first
+    let state = this.#initialState
     for (let at = 0; at < text.length; at++) {
       const code = this.#isUnicode ? (text.codePointAt(at) ?? 0) : text.charCodeAt(at)
       if (code > 0xffff) at++
       const next =
-        (code < 128 ? state.quick[code] : state.next.get(code)) ?? this.#step(state, code)
+        (code < 128 ? state.asciiNext[code] : state.next.get(code)) ??
+        this.#computeTransition(state, code)
       if (next === 'found') return true
       state = next
     }
-    state.isEnd ??= this.#reached(state, beside.nothing) === undefined
-    return state.isEnd
+    state.matchesAtEnd ??= this.#epsilonClosure(state, charKind.nothing) === undefined
+    return state.matchesAtEnd
   }
 
   /** The place where a node begins, when it is followed by another one. */
-  #placed(node: Node, next: Step): Step {
-    if (++this.#placeCount > placesMax) throw new CannotFollow()
+  #compile(node: AstNode, next: NfaNode): NfaNode {
+    if (++this.#nodeCount > nfaNodesMax) throw new UnsupportedPatternError()
     if (node.kind === 'single') return { kind: 'single', single: node.single, next }
     if (node.kind === 'edge') {
-      this.#edges.add(node.edge)
+      this.#assertions.add(node.edge)
       return { kind: 'edge', edge: node.edge, next }
     }
     if (node.kind === 'sequence') {
-      return node.parts.reduceRight((behind, part) => this.#placed(part, behind), next)
+      return node.parts.reduceRight((following, part) => this.#compile(part, following), next)
     }
     if (node.kind === 'choice') {
-      return { kind: 'fork', next: node.parts.map((part) => this.#placed(part, next)) }
+      return { kind: 'fork', next: node.parts.map((part) => this.#compile(part, next)) }
     }
     const { part, min, max } = node
-    let place = next
+    let nfaNode = next
     if (max === Infinity) {
-      const again: Step = { kind: 'fork', next: [next] }
-      again.next.push(this.#placed(part, again))
-      place = again
+      const loop: NfaNode = { kind: 'fork', next: [next] }
+      loop.next.push(this.#compile(part, loop))
+      nfaNode = loop
     } else {
       for (let i = min; i < max; i++)
-        place = { kind: 'fork', next: [next, this.#placed(part, place)] }
+        nfaNode = { kind: 'fork', next: [next, this.#compile(part, nfaNode)] }
     }
-    for (let i = 0; i < min; i++) place = this.#placed(part, place)
-    return place
+    for (let i = 0; i < min; i++) nfaNode = this.#compile(part, nfaNode)
+    return nfaNode
   }
 
-  #step(state: State, code: number): State | 'found' {
+  #computeTransition(state: DfaState, code: number): DfaState | 'found' {
     const character = this.#isUnicode ? String.fromCodePoint(code) : String.fromCharCode(code)
-    const after = this.#besideOf(character)
-    const singles = this.#reached(state, after)
-    const places = singles?.filter(({ single }) => single(character)).map(({ next }) => next)
-    const next = places === undefined ? 'found' : this.#state(places, after)
-    if (code < 128) state.quick[code] = next
+    const after = this.#kindOf(character)
+    const charNodes = this.#epsilonClosure(state, after)
+    const nodes = charNodes?.filter(({ single }) => single(character)).map(({ next }) => next)
+    const next = nodes === undefined ? 'found' : this.#internState(nodes, after)
+    if (code < 128) state.asciiNext[code] = next
     else {
       if (state.next.size >= statesMax) state.next.clear()
       state.next.set(code, next)
@@ -248,58 +262,62 @@ class Follower {
     return next
   }
 
-  #besideOf(character: string): Beside {
-    if (this.#edges.size === 0) return beside.other
-    if (this.#isMultiline && /[\n\r\u2028\u2029]/.test(character)) return beside.newline
-    const asksForWords = this.#edges.has('b') || this.#edges.has('B')
-    return asksForWords && this.#isWord(character) ? beside.word : beside.other
+  #kindOf(character: string): CharKind {
+    if (this.#assertions.size === 0) return charKind.other
+    if (this.#isMultiline && /[\n\r\u2028\u2029]/.test(character)) return charKind.newline
+    const usesWordBoundary = this.#assertions.has('b') || this.#assertions.has('B')
+    return usesWordBoundary && this.#isWord(character) ? charKind.word : charKind.other
   }
 
   /** What can match the next character; undefined: all is matched. The text may begin anywhere. */
-  #reached({ places, before }: State, after: Beside) {
-    const seen = new Set<Step>()
-    const singles: Extract<Step, { kind: 'single' }>[] = []
-    const left = [...places, this.#start]
-    for (let place = left.pop(); place !== undefined; place = left.pop()) {
-      if (seen.has(place)) continue
-      seen.add(place)
-      if (place.kind === 'end') return undefined
-      if (place.kind === 'single') singles.push(place)
-      else if (place.kind === 'fork') left.push(...place.next)
-      else if (this.#holds(place.edge, before, after)) left.push(place.next)
+  #epsilonClosure({ nodes, before }: DfaState, after: CharKind) {
+    const seen = new Set<NfaNode>()
+    const charNodes: Extract<NfaNode, { kind: 'single' }>[] = []
+    const stack = [...nodes, this.#start]
+    for (let nfaNode = stack.pop(); nfaNode !== undefined; nfaNode = stack.pop()) {
+      if (seen.has(nfaNode)) continue
+      seen.add(nfaNode)
+      if (nfaNode.kind === 'end') return undefined
+      if (nfaNode.kind === 'single') charNodes.push(nfaNode)
+      else if (nfaNode.kind === 'fork') stack.push(...nfaNode.next)
+      else if (this.#holds(nfaNode.edge, before, after)) stack.push(nfaNode.next)
     }
-    return singles
+    return charNodes
   }
 
-  #holds(edge: Edge, before: Beside, after: Beside): boolean {
-    const isLineEnd = (side: Beside): boolean =>
-      side === beside.nothing || (this.#isMultiline && side === beside.newline)
+  #holds(edge: Assertion, before: CharKind, after: CharKind): boolean {
+    const isLineEnd = (side: CharKind): boolean =>
+      side === charKind.nothing || (this.#isMultiline && side === charKind.newline)
     if (edge === '^') return isLineEnd(before)
     if (edge === '$') return isLineEnd(after)
-    return (edge === 'b') === ((before === beside.word) !== (after === beside.word))
+    return (edge === 'b') === ((before === charKind.word) !== (after === charKind.word))
   }
 
-  #state(places: readonly Step[], before: Beside): State {
-    const numbers = new Set(places.map((place) => this.#numberOf(place)))
-    const name = `${before} ${[...numbers].sort((a, b) => a - b)}`
-    const known = this.#states.get(name)
-    if (known !== undefined) return known
+  #internState(nodes: readonly NfaNode[], before: CharKind): DfaState {
+    const ids = new Set(nodes.map((nfaNode) => this.#nodeId(nfaNode)))
+    const cacheKey = `${before} ${[...ids].sort((a, b) => a - b)}`
+    const cached = this.#states.get(cacheKey)
+    if (cached !== undefined) return cached
     if (this.#states.size >= statesMax) {
       this.#states = new Map()
-      this.#first = newState([], beside.nothing)
+      this.#initialState = newState([], charKind.nothing)
     }
-    const state = newState([...new Set(places)], before)
-    this.#states.set(name, state)
+    const state = newState([...new Set(nodes)], before)
+    this.#states.set(cacheKey, state)
     return state
   }
 
-  #numberOf(place: Step): number {
-    const number = this.#numbers.get(place) ?? this.#numbers.size
-    this.#numbers.set(place, number)
-    return number
+  #nodeId(nfaNode: NfaNode): number {
+    const id = this.#nodeIds.get(nfaNode) ?? this.#nodeIds.size
+    this.#nodeIds.set(nfaNode, id)
+    return id
   }
 }
 
-const newState = (places: readonly Step[], before: Beside): State => ({
-  ...{ places, before, next: new Map(), quick: new Array(128), isEnd: undefined },
+const newState = (nodes: readonly NfaNode[], before: CharKind): DfaState => ({
+  nodes,
+  before,
+  next: new Map(),
+  asciiNext: new Array(128),
+  matchesAtEnd: undefined,
 })

@@ -5,15 +5,19 @@
 import type { Connection } from '../../connection/connection.js'
 import type { KeyRange } from '../../connection/key-range.js'
 import type { Clock } from '../../platform/clock.js'
-import type { Change } from '../../protocol/etcd/pair.js'
-import { lastFile, readChain } from '../backup/chain.js'
-import { followedIn, otherHistory, positionOf } from '../backup/cluster.js'
-import { pastOf, recentPart } from '../backup/past.js'
-import { type Surroundings, storeAt } from '../backup/place.js'
-import { isBackup } from './backup.js'
-import { intervalOf } from './file.js'
+import type { Change } from '../../protocol/etcd/key-value-view.js'
+import { lastSegment, readChain } from '../backup/chain.js'
+import {
+  fetchClusterPosition,
+  historyMismatch,
+  recordedPositionOf,
+} from '../backup/cluster-queries.js'
+import { readKeyHistory, recentPart } from '../backup/key-history.js'
+import { openStore, type StoreDeps } from '../backup/open-store.js'
+import { isBackup } from './backup-source.js'
+import { toInterval } from './snapshot-source.js'
 import { SourceError } from './source.js'
-import { localText } from './time-word.js'
+import { formatLocalTime } from './time-spec.js'
 
 export interface OlderChanges {
   readonly changes: AsyncIterable<readonly Change[]>
@@ -25,10 +29,10 @@ export interface ClusterBackup {
   /** Its folder. */
   readonly path: string
   /** Tells a person why something is missing. */
-  tell(text: string): void
+  warn(text: string): void
 }
 
-interface Parts extends ClusterBackup, Surroundings {
+interface OlderChangesDeps extends ClusterBackup, StoreDeps {
   readonly connection: Pick<Connection, 'maintenance'>
   readonly clock: Clock
 }
@@ -37,40 +41,44 @@ interface Parts extends ClusterBackup, Surroundings {
 const readBytesMax = 512 * 1024 * 1024
 
 /** Undefined: the backup is not there, or is of another history. `revision` is the last wanted. */
-export async function olderChanges(
-  parts: Parts,
+export async function readOlderChanges(
+  deps: OlderChangesDeps,
   range: KeyRange,
   revision: number,
 ): Promise<OlderChanges | undefined> {
-  const { path, connection, clock, tell } = parts
-  const lacks = 'times and compacted changes are missing'
+  const { path, connection, clock, warn } = deps
+  const consequence = 'times and compacted changes are missing'
   // Damage, a newer format, a bucket that does not answer: the cluster still tells what it has.
-  const found = await backupAt(path, parts).catch((error) => {
-    tell(`${error.message}: ${lacks}`)
+  const backup = await openBackup(path, deps).catch((error) => {
+    warn(`${error.message}: ${consequence}`)
     return undefined
   })
-  if (found === undefined) return undefined
-  const { store, chain } = found
-  const newest = lastFile(chain)
+  if (backup === undefined) return undefined
+  const { store, chain } = backup
+  const newest = lastSegment(chain)
   if (newest === undefined) return undefined
-  const { history } = newest.begin
-  const known = followedIn(newest)
-  const other = otherHistory(known, await positionOf({ connection, clock }, { revision, known }))
-  if (other !== undefined) {
-    tell(`the backup in ${path} is of another history, for ${other}: ${lacks}`)
+  const { history } = newest.header
+  const known = recordedPositionOf(newest)
+  const mismatch = historyMismatch(
+    known,
+    await fetchClusterPosition({ connection, clock }, { revision, recorded: known }),
+  )
+  if (mismatch !== undefined) {
+    warn(`the backup in ${path} is of another history, for ${mismatch}: ${consequence}`)
     return undefined
   }
-  const runs = chain.runs.filter(({ files: [first] }) => first?.begin.history === history)
+  const runs = chain.runs.filter(({ segments: [first] }) => first?.header.history === history)
   const { part, since } = recentPart(runs, readBytesMax)
-  if (since !== undefined) tell(`changes before ${localText(since)} are in --from ${path}`)
+  if (since !== undefined) warn(`changes before ${formatLocalTime(since)} are in --from ${path}`)
   return {
-    changes: pastOf(store, part, { interval: intervalOf(range), revision }),
+    changes: readKeyHistory(store, part, { interval: toInterval(range), revision }),
     last: newest.last,
   }
 }
 
-async function backupAt(path: string, around: Surroundings) {
-  if (!(await isBackup(path, around.files))) throw new SourceError(`there is no backup in ${path}`)
-  const store = await storeAt(path, around)
+async function openBackup(path: string, environment: StoreDeps) {
+  if (!(await isBackup(path, environment.files)))
+    throw new SourceError(`there is no backup in ${path}`)
+  const store = await openStore(path, environment)
   return { store, chain: await readChain(store) }
 }

@@ -2,7 +2,7 @@
 //
 // A search ends, whatever pattern and text are: see linear-pattern.ts. For expressions that look
 // around or back there is only the engine's own way, so their texts have a limit.
-import { linearPattern } from './linear-pattern.js'
+import { compileLinearPattern } from './linear-pattern.js'
 import { SourceError } from './source.js'
 
 export interface Pattern {
@@ -14,39 +14,46 @@ export interface Pattern {
 export function globPattern(glob: string): Pattern {
   const source = glob.replace(
     /\\(.)|\[([!^]?)(\]?[^\]]*)\]|([*?])|(.)/gsu,
-    (_whole, escaped?: string, not?: string, set?: string, wild?: string, other?: string) => {
-      if (set !== undefined) return `[${not ? '^' : ''}${set.replace(/[\\\][]/g, '\\$&')}]`
-      if (wild !== undefined) return wild === '*' ? '.*' : '.'
-      return (escaped ?? other ?? '').replace(/[\\^$.*+?()[\]{}|/]/g, '\\$&')
+    (
+      _whole,
+      escaped?: string,
+      negation?: string,
+      set?: string,
+      wildcard?: string,
+      literal?: string,
+    ) => {
+      if (set !== undefined) return `[${negation ? '^' : ''}${set.replace(/[\\\][]/g, '\\$&')}]`
+      if (wildcard !== undefined) return wildcard === '*' ? '.*' : '.'
+      return (escaped ?? literal ?? '').replace(/[\\^$.*+?()[\]{}|/]/g, '\\$&')
     },
   )
-  return ending(new RegExp(`^${source}$`, 'su'))
+  return withBoundedTime(new RegExp(`^${source}$`, 'su'))
 }
 
 /** `^` and `$` stand for the ends of lines. Flags may stand in front, as in Go: `(?i)error`. */
 export function regexPattern(text: string): Pattern {
   const [, flags = '', source = ''] = /^(?:\(\?([ims]+)\))?(.*)$/s.exec(text) ?? []
-  const given = [...new Set(`${flags}m`)].join('')
+  const allFlags = [...new Set(`${flags}m`)].join('')
   try {
-    return ending(new RegExp(source, `${given}u`))
+    return withBoundedTime(new RegExp(source, `${allFlags}u`))
   } catch (error) {
     // Other languages let anything be escaped: `\-`. So does this one, but not for characters
     // beyond 16 bits.
     if (!(error instanceof SyntaxError)) throw error
-    return ending(new RegExp(source, given))
+    return withBoundedTime(new RegExp(source, allFlags))
   }
 }
 
 /** Without repetitions the engine's own way is as short, and the fastest. */
-function ending(expression: RegExp): Pattern {
+function withBoundedTime(expression: RegExp): Pattern {
   if (!/[*+{]/.test(expression.source)) return expression
-  return linearPattern(expression) ?? limited(expression)
+  return compileLinearPattern(expression) ?? withLengthLimit(expression)
 }
 
 /** Some seconds, if everything goes wrong. */
 const stepsMax = 1e10
 
-function limited(expression: RegExp): Pattern {
+function withLengthLimit(expression: RegExp): Pattern {
   const { source } = expression
   const repetitions = source.match(/[*+]|,\}/g)?.length ?? 0
   const isNested = /[*+}].*\)[*+{]/s.test(source)

@@ -8,11 +8,11 @@
 //     a=1@7    -          delete a, if it is still of revision 7; only with prune
 
 import { type KeyRange, openEnd, prefixRange } from '../../connection/key-range.js'
-import type { Pair } from '../../protocol/etcd/pair.js'
-import { type Difference, differences } from './compare.js'
-import { eachOf } from './each-key.js'
-import { newPair } from './pairs.js'
-import type { Compared, ReadOptions, Source } from './source.js'
+import type { KeyValueView } from '../../protocol/etcd/key-value-view.js'
+import { compareSources, type Difference } from './compare.js'
+import { lookUpKeys } from './key-lookup.js'
+import { createKeyValue } from './key-values.js'
+import type { ComparableSource, ReadOptions, Source } from './source.js'
 
 export const leaseRules = ['skip', 'renew', 'drop'] as const
 /** Keys with a lease are left out, get a new lease of the same time, or are written without one. */
@@ -40,11 +40,11 @@ export interface PlannedChange {
  * Why a difference is left as it is: its key has a lease, is not wanted, exists already, or was
  * changed after what is to be taken back.
  */
-export type Omission = 'leased' | 'extra' | 'there' | 'newer'
+export type SkipReason = 'leased' | 'extra' | 'there' | 'newer'
 
-export type Planned = PlannedChange | Omission
+export type PlanItem = PlannedChange | SkipReason
 
-export function planned({ key, before, after }: Difference, rules: PlanRules): Planned {
+export function planChange({ key, before, after }: Difference, rules: PlanRules): PlanItem {
   const expected = before?.modRevision ?? 0
   if (after === undefined) {
     return rules.prune ? { key, before, expected, value: undefined, lease: 0n } : 'extra'
@@ -56,42 +56,46 @@ export function planned({ key, before, after }: Difference, rules: PlanRules): P
 }
 
 /** What makes `now` like `wanted`. */
-export async function* changesTowards(
-  { now, wanted }: { now: Compared; wanted: Compared },
+export async function* planSync(
+  { current, desired }: { current: ComparableSource; desired: ComparableSource },
   ranges: readonly KeyRange[],
   rules: PlanRules,
-): AsyncGenerator<readonly Planned[], void, undefined> {
+): AsyncGenerator<readonly PlanItem[], void, undefined> {
   for (const range of ranges) {
-    for await (const found of differences({ before: now, after: wanted }, range)) {
-      yield found.map((difference) => planned(difference, rules))
+    for await (const batch of compareSources({ before: current, after: desired }, range)) {
+      yield batch.map((difference) => planChange(difference, rules))
     }
   }
 }
 
 /** What takes back the changes between two states of one history, for keys that stayed since. */
-export async function* changesBack(
-  { older, newer, now }: { older: Compared; newer: Compared; now: Compared },
+export async function* planRevert(
+  {
+    older,
+    newer,
+    current,
+  }: { older: ComparableSource; newer: ComparableSource; current: ComparableSource },
   ranges: readonly KeyRange[],
   leases: LeaseRule,
-): AsyncGenerator<readonly Planned[], void, undefined> {
+): AsyncGenerator<readonly PlanItem[], void, undefined> {
   const rules = { prune: true, onlyNew: false, leases }
   for (const range of ranges) {
-    for await (const found of differences({ before: newer, after: older }, range)) {
-      const current: (number | undefined)[] = []
-      const keys = found.map(({ key }) => key)
-      for await (const pairs of eachOf(now, keys, { keysOnly: true })) {
-        for (const pair of pairs) current.push(pair?.modRevision)
+    for await (const batch of compareSources({ before: newer, after: older }, range)) {
+      const modRevisions: (number | undefined)[] = []
+      const keys = batch.map(({ key }) => key)
+      for await (const kvs of lookUpKeys(current, keys, { keysOnly: true })) {
+        for (const kv of kvs) modRevisions.push(kv?.modRevision)
       }
-      yield found.map((difference, at) => {
-        const isSame = current[at] === difference.before?.modRevision
-        return isSame ? planned(difference, rules) : 'newer'
+      yield batch.map((difference, index) => {
+        const isUnmodified = modRevisions[index] === difference.before?.modRevision
+        return isUnmodified ? planChange(difference, rules) : 'newer'
       })
     }
   }
 }
 
 /** What a plan needs of the side that says how it shall be. */
-export type Wanted = Pick<Source, 'name' | 'timeline' | 'pairs' | 'get'>
+export type DesiredSource = Pick<Source, 'name' | 'timeline' | 'pairs' | 'get'>
 
 interface Relocation {
   /** What keys begin with in the source. */
@@ -104,11 +108,11 @@ interface Relocation {
  * A source whose keys have another prefix: what `copy` copies, and where it goes. It answers for
  * keys that begin with `to`: one key, or all below.
  */
-export function relocated(source: Wanted, { from, to }: Relocation): Wanted {
-  const original = (key: Buffer): Buffer => Buffer.concat([from, key.subarray(to.length)])
-  const moved = (pair: Pair): Pair => {
-    const key = Buffer.concat([to, pair.key.subarray(from.length)])
-    return newPair({ key, value: pair.value, lease: pair.lease })
+export function withReplacedPrefix(source: DesiredSource, { from, to }: Relocation): DesiredSource {
+  const toSourceKey = (key: Buffer): Buffer => Buffer.concat([from, key.subarray(to.length)])
+  const toTargetKeyValue = (kv: KeyValueView): KeyValueView => {
+    const key = Buffer.concat([to, kv.key.subarray(from.length)])
+    return createKeyValue({ key, value: kv.value, lease: kv.lease })
   }
   return {
     name: source.name,
@@ -118,15 +122,15 @@ export function relocated(source: Wanted, { from, to }: Relocation): Wanted {
       const { isWanted = () => true, ...rest } = options
       // The range of all keys begins with a byte that is no part of a key.
       const isEverything = key.equals(openEnd) && end.equals(openEnd)
-      const there = isEverything ? from : original(key)
-      const range = end.length === 0 ? { key: there, range_end: end } : prefixRange(there)
-      for await (const pairs of source.pairs(range, rest)) {
-        yield pairs.map(moved).filter(isWanted)
+      const sourceKey = isEverything ? from : toSourceKey(key)
+      const range = end.length === 0 ? { key: sourceKey, range_end: end } : prefixRange(sourceKey)
+      for await (const kvs of source.pairs(range, rest)) {
+        yield kvs.map(toTargetKeyValue).filter(isWanted)
       }
     },
     async get(keys) {
-      const pairs = await source.get(keys.map(original))
-      return pairs.map((pair) => pair && moved(pair))
+      const kvs = await source.get(keys.map(toSourceKey))
+      return kvs.map((kv) => kv && toTargetKeyValue(kv))
     },
   }
 }

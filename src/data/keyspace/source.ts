@@ -12,36 +12,36 @@
 
 import type { Connection } from '../../connection/connection.js'
 import type { KeyRange } from '../../connection/key-range.js'
-import type { Change, Pair } from '../../protocol/etcd/pair.js'
-import type { Usage } from '../snapshot/key-reader.js'
+import type { Change, KeyValueView } from '../../protocol/etcd/key-value-view.js'
+import type { KeyUsage } from '../snapshot/key-reader.js'
 
-export type { Usage } from '../snapshot/key-reader.js'
+export type { KeyUsage } from '../snapshot/key-reader.js'
 
 /**
  * What is wanted of each pair beside its key, its revisions and its version: nothing more, the size
  * of the value and the lease, or the value, too. Files know sizes without reading the values.
  */
-export type Detail = 'keys' | 'sizes' | 'values'
+export type ReadDetail = 'keys' | 'sizes' | 'values'
 
 export interface ReadOptions {
   /** `keys` if it is left out. */
-  detail?: Detail
+  detail?: ReadDetail
   /**
    * Leaves out pairs for which it is false, and with them the cost of an object for each. A pair
    * that it is asked about changes afterwards, unless it is one of those that are wanted.
    */
-  isWanted?: (pair: Pair) => boolean
+  isWanted?: (kv: KeyValueView) => boolean
   /** Pairs that are surely needed. Not more are read before the first ones are handed on. */
   firstMax?: number
 }
 
-export interface EachOptions {
+export interface LookupOptions {
   /** Revisions are wanted, and no values. */
   keysOnly?: boolean
 }
 
 /** In the order of their keys; undefined: no such key. */
-export type Found = readonly (Pair | undefined)[]
+export type LookupResults = readonly (KeyValueView | undefined)[]
 
 /** What a range begins with. */
 export interface FirstKeys {
@@ -50,7 +50,7 @@ export interface FirstKeys {
 }
 
 /** A level of names: see level.ts. */
-export interface Level {
+export interface KeyDirectory {
   /** As typed; empty: all keys. */
   readonly prefix: Buffer
   /** At least one byte. */
@@ -66,15 +66,15 @@ export interface Source {
    */
   readonly timeline: object | string
   /** Of an export: the keys that it was made of. Its pairs come without revisions. */
-  readonly level?: Level
+  readonly directory?: KeyDirectory
   /** The revision that everything is read at; 0 where there are none. */
   revision(): Promise<number>
   /** The first revision at which the same keys can be read. Absent where there is only one. */
   oldestRevision?(): Promise<number>
   /** The pairs of a range, in key order. */
-  pairs(range: KeyRange, options?: ReadOptions): AsyncIterable<readonly Pair[]>
+  pairs(range: KeyRange, options?: ReadOptions): AsyncIterable<readonly KeyValueView[]>
   /** The same in one object, which changes with each pair; absent where that spares nothing. */
-  passingPairs?(range: KeyRange, options?: ReadOptions): AsyncIterable<Iterable<Pair>>
+  transientPairs?(range: KeyRange, options?: ReadOptions): AsyncIterable<Iterable<KeyValueView>>
   /** The first keys of many ranges, at most `max` of each, in one call; only for clusters. */
   firstKeys?(ranges: readonly KeyRange[], max: number): Promise<readonly FirstKeys[]>
   /**
@@ -85,20 +85,20 @@ export interface Source {
   /** Whether changes come with their times, as far as somebody has written them down. */
   readonly hasTimes?: boolean
   /** What each key of a range takes, in key order; a file tells of its past, too. */
-  usage(range: KeyRange): AsyncIterable<readonly Usage[]>
+  usage(range: KeyRange): AsyncIterable<readonly KeyUsage[]>
   /** The pairs of these keys, with their values, in the same order; undefined: no such key. */
-  get(keys: readonly Buffer[]): Promise<(Pair | undefined)[]>
+  get(keys: readonly Buffer[]): Promise<(KeyValueView | undefined)[]>
   /** The same for any number of keys: see eachOf(). */
-  each?(keys: readonly Buffer[], options?: EachOptions): AsyncIterable<Found>
+  each?(keys: readonly Buffer[], options?: LookupOptions): AsyncIterable<LookupResults>
   /**
    * The keys of a range that were changed between this source and another one of its history, in
    * order, and maybe others. Undefined: it takes less to compare all, or nothing is known of them.
    */
-  touched?(range: KeyRange, other: Compared): Promise<KeyTexts | undefined>
+  touched?(range: KeyRange, other: ComparableSource): Promise<Latin1Keys | undefined>
   /** Of a backup: the changes behind its revision, up to `to`. Undefined: it lacks some of them. */
   changesUntil?(range: KeyRange, to: number): AsyncIterable<readonly Change[]> | undefined
   /** Of a cluster that runs: a backup of it asks whether it is the one. */
-  readonly running?: Running
+  readonly running?: LiveCluster
   /** Seconds that a lease was granted for; undefined: it is gone. */
   ttlOf(lease: bigint): Promise<number | undefined>
   counts(ranges: readonly KeyRange[]): Promise<number[]>
@@ -107,12 +107,12 @@ export interface Source {
 }
 
 /** Keys in order, with a character for each byte: as Buffers they take several times the memory. */
-export type KeyTexts = readonly string[]
+export type Latin1Keys = readonly string[]
 
 /** What a comparison asks of a side. */
-export type Compared = Pick<Source, 'timeline' | 'pairs' | 'get' | 'touched' | 'running'>
+export type ComparableSource = Pick<Source, 'timeline' | 'pairs' | 'get' | 'touched' | 'running'>
 
-export interface Running extends Pick<Source, 'revision' | 'counts'> {
+export interface LiveCluster extends Pick<Source, 'revision' | 'counts'> {
   readonly connection: Connection
 }
 
@@ -121,10 +121,14 @@ export class SourceError extends Error {
   override readonly name = 'SourceError'
 }
 
-export const tooOld = (name: string, revision: number, oldest: number | undefined): string => {
-  const left = oldest === undefined ? '' : `; the oldest that is left is ${oldest}`
-  return `${name}: revision ${revision} was compacted${left}`
+export const compactedRevisionMessage = (
+  name: string,
+  revision: number,
+  oldest: number | undefined,
+): string => {
+  const oldestNote = oldest === undefined ? '' : `; the oldest that is left is ${oldest}`
+  return `${name}: revision ${revision} was compacted${oldestNote}`
 }
 
-export const tooNew = (name: string, revision: number, newest: number): string =>
+export const futureRevisionMessage = (name: string, revision: number, newest: number): string =>
   `${name}: revision ${revision} lies ahead; the newest is ${newest}`

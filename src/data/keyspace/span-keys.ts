@@ -8,57 +8,72 @@
 //     they change  a b        c         b d         b          at 14 and 15, and at 9 and 11
 //     others             x         d                d          at 14 and 15
 import type { KeyRange } from '../../connection/key-range.js'
-import type { KeyTexts } from './source.js'
-import { type Past, type Revisions, revisionsMax, watchKeys } from './touched-keys.js'
+import type { Latin1Keys } from './source.js'
+import {
+  type ReadChanges,
+  type RevisionSpan,
+  watchKeys,
+  watchRevisionsMax,
+} from './touched-keys.js'
 
 export interface SpanKeys {
-  readonly span: Revisions
-  readonly keys: KeyTexts
+  readonly span: RevisionSpan
+  readonly keys: Latin1Keys
 }
 
 /** For each span. More keys would take more memory than a comparison of all at its ends. */
 const changesMax = 300_000
 
-export const outerSpan = (spans: readonly Revisions[]): Revisions => ({
-  first: spans.reduce((least, { first }) => Math.min(least, first), Number.POSITIVE_INFINITY),
-  last: spans.reduce((most, { last }) => Math.max(most, last), 0),
+export const outerSpan = (spans: readonly RevisionSpan[]): RevisionSpan => ({
+  first: spans.reduce((min, { first }) => Math.min(min, first), Number.POSITIVE_INFINITY),
+  last: spans.reduce((max, { last }) => Math.max(max, last), 0),
 })
 
 /** The outer span first, then the others in their order. Undefined: compare all keys for each. */
-export async function keysOfSpans(
-  past: Past,
+export async function groupKeysBySpan(
+  readChanges: ReadChanges,
   ranges: readonly KeyRange[],
-  spans: readonly Revisions[],
+  spans: readonly RevisionSpan[],
 ): Promise<readonly SpanKeys[] | undefined> {
   const outer = outerSpan(spans)
-  const inside = spans.map((span) => ({ span, keys: new Set<string>() }))
-  const between = new Set<string>()
+  const keysBySpan = spans.map((span) => ({ span, keys: new Set<string>() }))
+  const keysBetweenSpans = new Set<string>()
   const limits = {
-    revisionsMax: revisionsMax * spans.length,
+    revisionsMax: watchRevisionsMax * spans.length,
     changesMax: changesMax * spans.length,
     // The values are needed anyway.
     bytesMax: Number.POSITIVE_INFINITY,
   }
-  let current = { revision: 0, keys: between }
-  const isKnown = await watchKeys(past, { ranges, span: outer, ...limits }, (key, revision) => {
-    if (revision !== current.revision) {
-      const found = inside.find(({ span }) => span.first <= revision && revision <= span.last)
-      current = { revision, keys: found?.keys ?? between }
-    }
-    current.keys.add(key)
-  })
-  if (!isKnown) return undefined
-  const shared = inSeveral([between, ...inside.map(({ keys }) => keys)])
-  const alone = inside.flatMap(({ keys }) => [...keys].filter((key) => !shared.has(key)))
-  const others = inside.map(({ span, keys }) => ({
+  let current = { revision: 0, keys: keysBetweenSpans }
+  const isComplete = await watchKeys(
+    readChanges,
+    { ranges, span: outer, ...limits },
+    (key, revision) => {
+      if (revision !== current.revision) {
+        const containing = keysBySpan.find(
+          ({ span }) => span.first <= revision && revision <= span.last,
+        )
+        current = { revision, keys: containing?.keys ?? keysBetweenSpans }
+      }
+      current.keys.add(key)
+    },
+  )
+  if (!isComplete) return undefined
+  const sharedKeys = keysInMultipleSets([keysBetweenSpans, ...keysBySpan.map(({ keys }) => keys)])
+  const exclusiveKeys = keysBySpan.flatMap(({ keys }) =>
+    [...keys].filter((key) => !sharedKeys.has(key)),
+  )
+  const sharedBySpan = keysBySpan.map(({ span, keys }) => ({
     span,
-    keys: [...keys].filter((key) => shared.has(key)).sort(),
+    keys: [...keys].filter((key) => sharedKeys.has(key)).sort(),
   }))
-  return [{ span: outer, keys: alone.sort() }, ...others].filter(({ keys }) => keys.length > 0)
+  return [{ span: outer, keys: exclusiveKeys.sort() }, ...sharedBySpan].filter(
+    ({ keys }) => keys.length > 0,
+  )
 }
 
-function inSeveral(sets: readonly ReadonlySet<string>[]): ReadonlySet<string> {
-  const [seen, again] = [new Set<string>(), new Set<string>()]
-  for (const keys of sets) for (const key of keys) (seen.has(key) ? again : seen).add(key)
-  return again
+function keysInMultipleSets(sets: readonly ReadonlySet<string>[]): ReadonlySet<string> {
+  const [seen, repeated] = [new Set<string>(), new Set<string>()]
+  for (const keys of sets) for (const key of keys) (seen.has(key) ? repeated : seen).add(key)
+  return repeated
 }

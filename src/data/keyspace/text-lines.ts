@@ -4,49 +4,49 @@ import { isUtf8 } from 'node:buffer'
 import { SourceError } from './source.js'
 
 /** An open file, or bytes in memory. */
-export interface Text {
+export interface TextInput {
   readonly name: string
   /** Fills `buffer` from `position`; returns the bytes read, none only at the end. */
   read(buffer: Uint8Array, position: number): Promise<number>
 }
 
-export interface LineStart {
+export interface LinePosition {
   /** In bytes. */
   readonly offset: number
   /** Counted from one. */
   readonly line: number
 }
 
-export const beginning: LineStart = { offset: 0, line: 1 }
+export const startOfText: LinePosition = { offset: 0, line: 1 }
 
 /** Lines that follow each other, and where the first one begins. */
-interface Portion extends LineStart {
+interface LineBatch extends LinePosition {
   /** Those of a file from Windows end with a carriage return. */
   readonly lines: readonly string[]
 }
 
-const pieceBytes = 256 * 1024
+const chunkBytes = 256 * 1024
 
 /** A longer line is no line of a text file: nothing may fill the memory. */
 const lineBytesMax = 64 * 1024 * 1024
 
 /** @throws SourceError for what is not UTF-8 */
-export async function* linesFrom(
-  text: Text,
-  from: LineStart = beginning,
-): AsyncGenerator<Portion, void, undefined> {
-  const piece = Buffer.allocUnsafe(pieceBytes)
+export async function* readLines(
+  text: TextInput,
+  from: LinePosition = startOfText,
+): AsyncGenerator<LineBatch, void, undefined> {
+  const chunk = Buffer.allocUnsafe(chunkBytes)
   let { offset, line } = from
   let rest = Buffer.alloc(0)
   while (true) {
-    const size = await text.read(piece, offset + rest.length)
-    const bytes = Buffer.concat([rest, piece.subarray(0, size)])
+    const size = await text.read(chunk, offset + rest.length)
+    const bytes = Buffer.concat([rest, chunk.subarray(0, size)])
     const end = size === 0 ? bytes.length : bytes.lastIndexOf(lineFeed) + 1
-    const start = offset === 0 && bytes.indexOf(mark) === 0 ? mark.length : 0
+    const start = offset === 0 && bytes.indexOf(byteOrderMark) === 0 ? byteOrderMark.length : 0
     if (end > start) {
-      const whole = bytes.subarray(start, end)
-      if (!isUtf8(whole)) throw notText(text.name, whole, line)
-      const lines = whole.toString().split('\n')
+      const completeLines = bytes.subarray(start, end)
+      if (!isUtf8(completeLines)) throw invalidUtf8Error(text.name, completeLines, line)
+      const lines = completeLines.toString().split('\n')
       if (bytes[end - 1] === lineFeed) lines.pop()
       yield { offset: offset + start, line, lines }
       line += lines.length
@@ -61,20 +61,20 @@ export async function* linesFrom(
 const lineFeed = 0x0a
 
 /** The byte-order mark that editors of Windows write in front. */
-const mark = Buffer.from('\ufeff')
+const byteOrderMark = Buffer.from('\ufeff')
 
-function notText(name: string, bytes: Buffer, line: number): SourceError {
-  let at = line
-  for (let from = 0; from < bytes.length; at++) {
+function invalidUtf8Error(name: string, bytes: Buffer, line: number): SourceError {
+  let badLine = line
+  for (let from = 0; from < bytes.length; badLine++) {
     const end = bytes.indexOf(lineFeed, from) + 1 || bytes.length
     if (!isUtf8(bytes.subarray(from, end))) break
     from = end
   }
-  return new SourceError(`${name}, line ${at}: it is not UTF-8 text`)
+  return new SourceError(`${name}, line ${badLine}: it is not UTF-8 text`)
 }
 
 /** The same for what is in memory already. */
-export const textOf = (name: string, content: Buffer): Text => ({
+export const textFromBuffer = (name: string, content: Buffer): TextInput => ({
   name,
   read: async (buffer, position) => content.copy(buffer, 0, position),
 })

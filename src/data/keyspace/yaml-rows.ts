@@ -9,66 +9,67 @@
 //         - 1
 //     end: 1
 import { parse, YAMLParseError } from 'yaml'
-import { type Fields, type ReadRows, type RowPortion, wrong } from './export-file.js'
-import { type LineStart, linesFrom } from './text-lines.js'
+import { type Fields, lineError, type ReadRows, type RowBatch } from './export-file.js'
+import { type LinePosition, readLines } from './text-lines.js'
 
 /** Lines that are parsed together, unless one item has more. */
 const linesMax = 512
 
 /** The header, items, or what stands behind them. */
-interface Part {
-  place: LineStart
+interface YamlChunk {
+  position: LinePosition
   lines: string[]
   /** Lines at which items begin. */
-  starts: number[]
+  itemLines: number[]
 }
 
-const partAt = (place: LineStart): Part => ({ place, lines: [], starts: [] })
+const emptyChunkAt = (position: LinePosition): YamlChunk => ({ position, lines: [], itemLines: [] })
 
-export const yamlRows: ReadRows = async function* (text, from) {
+export const readYamlRows: ReadRows = async function* (text, from) {
   const { name } = text
-  let part = partAt(from)
+  let chunk = emptyChunkAt(from)
   // Only items are read again from somewhere in the middle.
-  let isList = from.offset > 0
+  let isInList = from.offset > 0
   /** An item and what stands in front of its dash, which the first one decides. */
-  let item = /^( *)- /
-  for await (const { lines, ...place } of linesFrom(text, from)) {
-    let { offset, line } = place
-    for (const one of lines) {
-      const isField = /^[^\s#-]/.test(one)
-      const isItem = isList && !isField && item.test(one)
-      const isListBegun = isField && /^keys:\s*(\[\]\s*)?(#.*)?$/.test(one)
-      if (isField ? isList || isListBegun : isItem && part.lines.length >= linesMax) {
-        yield rowsOf(part, name)
-        part = partAt({ offset, line })
+  let itemPattern = /^( *)- /
+  for await (const { lines, ...position } of readLines(text, from)) {
+    let { offset, line } = position
+    for (const lineText of lines) {
+      const isTopLevelField = /^[^\s#-]/.test(lineText)
+      const isItem = isInList && !isTopLevelField && itemPattern.test(lineText)
+      const isListStart = isTopLevelField && /^keys:\s*(\[\]\s*)?(#.*)?$/.test(lineText)
+      if (isTopLevelField ? isInList || isListStart : isItem && chunk.lines.length >= linesMax) {
+        yield parseChunk(chunk, name)
+        chunk = emptyChunkAt({ offset, line })
       }
-      if (isField) isList = isListBegun
+      if (isTopLevelField) isInList = isListStart
       if (isItem) {
-        item = new RegExp(`^(${item.exec(one)?.[1] ?? ''})- `)
-        part.starts.push(line)
+        itemPattern = new RegExp(`^(${itemPattern.exec(lineText)?.[1] ?? ''})- `)
+        chunk.itemLines.push(line)
       }
-      part.lines.push(isListBegun ? '' : one)
-      offset += Buffer.byteLength(one) + 1
+      chunk.lines.push(isListStart ? '' : lineText)
+      offset += Buffer.byteLength(lineText) + 1
       line++
     }
   }
-  yield rowsOf(part, name)
+  yield parseChunk(chunk, name)
 }
 
-function rowsOf({ place, lines, starts }: Part, name: string): RowPortion {
+function parseChunk({ position, lines, itemLines }: YamlChunk, name: string): RowBatch {
   let value: unknown
   try {
     value = parse(lines.join('\n'))
   } catch (error) {
     if (!(error instanceof YAMLParseError)) throw error
-    const line = place.line - 1 + (error.linePos?.[0].line ?? 1)
-    throw wrong(name, line, error.message.split(' at line ')[0] ?? '')
+    const line = position.line - 1 + (error.linePos?.[0].line ?? 1)
+    throw lineError(name, line, error.message.split(' at line ')[0] ?? '')
   }
-  const found: unknown[] = Array.isArray(value) ? value : value == null ? [] : [value]
-  const rows = found.map((fields, at) => {
-    const line = starts[at] ?? place.line
-    if (typeof fields !== 'object' || fields === null) throw wrong(name, line, 'it has no fields')
+  const items: unknown[] = Array.isArray(value) ? value : value == null ? [] : [value]
+  const rows = items.map((fields, index) => {
+    const line = itemLines[index] ?? position.line
+    if (typeof fields !== 'object' || fields === null)
+      throw lineError(name, line, 'it has no fields')
     return { line, fields: fields as Fields }
   })
-  return { place, rows }
+  return { position, rows }
 }

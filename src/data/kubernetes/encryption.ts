@@ -5,104 +5,113 @@
 import { createDecipheriv } from 'node:crypto'
 import { openSecretbox } from './secretbox.js'
 
-interface Key {
+interface EncryptionKey {
   readonly provider: Provider
   readonly name: string
   readonly secret: Buffer
 }
 
-export type EncryptionKeys = readonly Key[]
+export type EncryptionKeys = readonly EncryptionKey[]
 
-const sizes = { aescbc: [16, 24, 32], aesgcm: [16, 24, 32], secretbox: [32] } as const
-type Provider = keyof typeof sizes
+const keySizes = { aescbc: [16, 24, 32], aesgcm: [16, 24, 32], secretbox: [32] } as const
+type Provider = keyof typeof keySizes
 
-const mark = Buffer.from('k8s:enc:')
+const encryptedPrefix = Buffer.from('k8s:enc:')
 export const isEncrypted = (value: Uint8Array): boolean =>
-  mark.equals(value.subarray(0, mark.length))
+  encryptedPrefix.equals(value.subarray(0, encryptedPrefix.length))
 
 /** Of the parsed file. @throws RangeError saying what is wrong with it */
-export function encryptionKeys(file: unknown): EncryptionKeys {
-  const resources = listIn(file, 'resources')
+export function parseEncryptionKeys(config: unknown): EncryptionKeys {
+  const resources = getList(config, 'resources')
   if (resources.length === 0) {
     throw new RangeError('it is no EncryptionConfiguration: it has no resources')
   }
-  const providers = resources.flatMap((one) => listIn(one, 'providers'))
-  return providers.flatMap((one) =>
-    Object.entries(sizes).flatMap(([provider, known]) => {
-      const settings = fieldOf(one, provider)
-      return listIn(settings, 'keys').map((key): Key => {
-        const [name, text] = [String(fieldOf(key, 'name')), String(fieldOf(key, 'secret'))]
+  const providers = resources.flatMap((entry) => getList(entry, 'providers'))
+  return providers.flatMap((entry) =>
+    Object.entries(keySizes).flatMap(([provider, validSizes]) => {
+      const settings = getField(entry, provider)
+      return getList(settings, 'keys').map((key): EncryptionKey => {
+        const [name, text] = [String(getField(key, 'name')), String(getField(key, 'secret'))]
         const secret = Buffer.from(text, 'base64')
-        if ((known as readonly number[]).includes(secret.length)) {
+        if ((validSizes as readonly number[]).includes(secret.length)) {
           return { provider: provider as Provider, name, secret }
         }
-        const sizesText = known.join(', ')
+        const sizesText = validSizes.join(', ')
         throw new RangeError(`the secret of ${name} is not base64 of ${sizesText} bytes`)
       })
     }),
   )
 }
 
-const fieldOf = (from: unknown, name: string): unknown =>
-  typeof from === 'object' && from !== null ? (from as Record<string, unknown>)[name] : undefined
+const getField = (object: unknown, name: string): unknown =>
+  typeof object === 'object' && object !== null
+    ? (object as Record<string, unknown>)[name]
+    : undefined
 
-function listIn(from: unknown, name: string): readonly unknown[] {
-  const found = fieldOf(from, name)
-  return Array.isArray(found) ? found : []
+function getList(object: unknown, name: string): readonly unknown[] {
+  const value = getField(object, name)
+  return Array.isArray(value) ? value : []
 }
 
 /** `key`: where etcd has the value, which some providers mix in. @throws RangeError: why not */
-export function decrypted(value: Buffer, key: Buffer, keys: EncryptionKeys): Buffer {
-  const head = value.toString('latin1', mark.length, mark.length + 300)
-  const [provider = '', version = '', name = ''] = head.split(':')
+export function decryptValue(value: Buffer, key: Buffer, keys: EncryptionKeys): Buffer {
+  const header = value.toString('latin1', encryptedPrefix.length, encryptedPrefix.length + 300)
+  const [provider = '', version = '', name = ''] = header.split(':')
   if (provider === 'kms') {
-    const way = 'only the API server, which asks that service, can read it'
-    throw new RangeError(`it is encrypted by the key service ${name} (kms ${version}): ${way}`)
+    const advice = 'only the API server, which asks that service, can read it'
+    throw new RangeError(`it is encrypted by the key service ${name} (kms ${version}): ${advice}`)
   }
-  const what = `it is encrypted by ${provider} with the key ${name}`
-  const named = keys.filter((one) => one.provider === provider && one.name === name)
+  const problem = `it is encrypted by ${provider} with the key ${name}`
+  const candidates = keys.filter(
+    (candidate) => candidate.provider === provider && candidate.name === name,
+  )
   if (keys.length === 0) {
-    throw new RangeError(`${what}; --encryption-provider-config names the file that has it`)
+    throw new RangeError(`${problem}; --encryption-provider-config names the file that has it`)
   }
-  if (named.length === 0) throw new RangeError(`${what}, which the configuration does not have`)
-  const closed = value.subarray(mark.length + `${provider}:${version}:${name}:`.length)
+  if (candidates.length === 0)
+    throw new RangeError(`${problem}, which the configuration does not have`)
+  const ciphertext = value.subarray(
+    encryptedPrefix.length + `${provider}:${version}:${name}:`.length,
+  )
   // Each list of resources has keys of its own, and two may have one name.
-  for (const { provider: one, secret } of named) {
-    const opened = openers[one](closed, secret, key)
-    if (opened !== undefined) return opened
+  for (const { provider: candidate, secret } of candidates) {
+    const plaintext = decrypters[candidate](ciphertext, secret, key)
+    if (plaintext !== undefined) return plaintext
   }
-  throw new RangeError(`${what}, and the one of that name in the configuration is another`)
+  throw new RangeError(`${problem}, and the one of that name in the configuration is another`)
 }
 
-type Open = (closed: Buffer, secret: Buffer, key: Buffer) => Buffer | undefined
+type Decrypt = (ciphertext: Buffer, secret: Buffer, key: Buffer) => Buffer | undefined
 
-const openers: Readonly<Record<Provider, Open>> = {
-  aescbc: (closed, secret) =>
-    opened(() => {
+const decrypters: Readonly<Record<Provider, Decrypt>> = {
+  aescbc: (ciphertext, secret) =>
+    tryDecrypt(() => {
       const decipher = createDecipheriv(
         `aes-${secret.length * 8}-cbc`,
         secret,
-        closed.subarray(0, 16),
+        ciphertext.subarray(0, 16),
       )
-      const plain = Buffer.concat([decipher.update(closed.subarray(16)), decipher.final()])
+      const plaintext = Buffer.concat([decipher.update(ciphertext.subarray(16)), decipher.final()])
       // Nothing else tells a wrong key, whose padding may be right by chance.
-      return /^(k8s\0|\xd9\xd9\xf7|\{)/.test(plain.toString('latin1', 0, 4)) ? plain : undefined
+      return /^(k8s\0|\xd9\xd9\xf7|\{)/.test(plaintext.toString('latin1', 0, 4))
+        ? plaintext
+        : undefined
     }),
-  aesgcm: (closed, secret, key) =>
-    opened(() => {
+  aesgcm: (ciphertext, secret, key) =>
+    tryDecrypt(() => {
       const algorithm = `aes-${(secret.length * 8) as 256}-gcm` as const
-      const decipher = createDecipheriv(algorithm, secret, closed.subarray(0, 12))
+      const decipher = createDecipheriv(algorithm, secret, ciphertext.subarray(0, 12))
       decipher.setAAD(key)
-      decipher.setAuthTag(closed.subarray(-16))
-      return Buffer.concat([decipher.update(closed.subarray(12, -16)), decipher.final()])
+      decipher.setAuthTag(ciphertext.subarray(-16))
+      return Buffer.concat([decipher.update(ciphertext.subarray(12, -16)), decipher.final()])
     }),
-  secretbox: (closed, secret) => openSecretbox(closed, secret),
+  secretbox: (ciphertext, secret) => openSecretbox(ciphertext, secret),
 }
 
 /** Node throws errors of many kinds for bytes that another key has encrypted. */
-function opened(open: () => Buffer | undefined): Buffer | undefined {
+function tryDecrypt(decrypt: () => Buffer | undefined): Buffer | undefined {
   try {
-    return open()
+    return decrypt()
   } catch {
     return undefined
   }

@@ -12,17 +12,17 @@ export type Json =
   | { readonly [name: string]: Json }
 
 /** The value of a text of JSON, with each whole number exact; undefined when it is none. */
-export function jsonOf(json: string): Json | undefined {
+export function parseExactJson(json: string): Json | undefined {
   const value = parseJson(json)
-  return value === undefined ? undefined : simplified(value)
+  return value === undefined ? undefined : toPlainJson(value)
 }
 
-function simplified(value: NonNullable<ReturnType<typeof parseJson>> | null): Json {
+function toPlainJson(value: NonNullable<ReturnType<typeof parseJson>> | null): Json {
   if (typeof value === 'bigint') {
-    const small = Number(value)
-    return Number.isSafeInteger(small) ? small : value
+    const number = Number(value)
+    return Number.isSafeInteger(number) ? number : value
   }
-  if (Array.isArray(value)) return value.map(simplified)
+  if (Array.isArray(value)) return value.map(toPlainJson)
   if (!(value instanceof Map)) return value
-  return Object.fromEntries([...value].map(([name, member]) => [name, simplified(member)]))
+  return Object.fromEntries([...value].map(([name, member]) => [name, toPlainJson(member)]))
 }

@@ -2,15 +2,22 @@
 // controllers write, which would be refused, or would tie the new object to things that are gone.
 import type { Json } from './json.js'
 
-type Members = { readonly [name: string]: Json }
+type JsonObject = { readonly [name: string]: Json }
 
-export const isMembers = (value: Json | undefined): value is Members =>
+export const isJsonObject = (value: Json | undefined): value is JsonObject =>
   typeof value === 'object' && value !== null && !Array.isArray(value)
 
 /** The server gives them anew. The uid in ownerReferences would have the object collected. */
-const ofServer = [
-  ...['uid', 'resourceVersion', 'generation', 'creationTimestamp', 'selfLink', 'managedFields'],
-  ...['deletionTimestamp', 'deletionGracePeriodSeconds', 'ownerReferences'],
+const serverFields = [
+  'uid',
+  'resourceVersion',
+  'generation',
+  'creationTimestamp',
+  'selfLink',
+  'managedFields',
+  'deletionTimestamp',
+  'deletionGracePeriodSeconds',
+  'ownerReferences',
 ]
 
 const jobLabels = ['controller-uid', 'job-name'].flatMap((name) => [
@@ -18,110 +25,151 @@ const jobLabels = ['controller-uid', 'job-name'].flatMap((name) => [
   `batch.kubernetes.io/${name}`,
 ])
 
-export function manifestOf(object: Members): Members {
-  const manifest = changed(without(known(object), ['status']), ['metadata'], (metadata) =>
-    without(metadata, ofServer),
+export function toManifest(object: JsonObject): JsonObject {
+  const manifest = updateAt(
+    omit(withoutUnknownFields(object), ['status']),
+    ['metadata'],
+    (metadata) => omit(metadata, serverFields),
   )
-  return (byKind[String(object.kind)] ?? ((one) => one))(manifest)
+  return (cleanersByKind[String(object.kind)] ?? ((one) => one))(manifest)
 }
 
 /** Fields that only their number is known of cannot be applied. */
-function known(object: Members): Members {
-  const inner = (value: Json): Json =>
-    Array.isArray(value) ? value.map(inner) : isMembers(value) ? known(value) : value
+function withoutUnknownFields(object: JsonObject): JsonObject {
+  const clean = (value: Json): Json =>
+    Array.isArray(value)
+      ? value.map(clean)
+      : isJsonObject(value)
+        ? withoutUnknownFields(value)
+        : value
   const entries = Object.entries(object).filter(([name]) => name !== 'unknownFields')
-  return Object.fromEntries(entries.map(([name, value]) => [name, inner(value)]))
+  return Object.fromEntries(entries.map(([name, value]) => [name, clean(value)]))
 }
 
-const byKind: Readonly<Record<string, (object: Members) => Members>> = {
+const cleanersByKind: Readonly<Record<string, (object: JsonObject) => JsonObject>> = {
   // Its pods are found by the uid of the old one.
   Job: (job) => {
-    const selector = at(job, 'spec', 'selector', 'matchLabels')
+    const selector = objectAt(job, 'spec', 'selector', 'matchLabels')
     if (selector === undefined || !jobLabels.some((name) => name in selector)) return job
-    const own = changed(job, ['spec'], (spec) => without(spec, ['selector']))
+    const withoutSelector = updateAt(job, ['spec'], (spec) => omit(spec, ['selector']))
     const labels = ['metadata', 'labels']
-    const bare = (path: string[]) => (from: Members) =>
-      changed(from, path, (all) => without(all, jobLabels))
-    return bare(['spec', 'template', ...labels])(bare(labels)(own))
+    const removeJobLabels = (path: string[]) => (object: JsonObject) =>
+      updateAt(object, path, (fields) => omit(fields, jobLabels))
+    return removeJobLabels(['spec', 'template', ...labels])(
+      removeJobLabels(labels)(withoutSelector),
+    )
   },
   // The claim of that name may bind it again.
   PersistentVolume: (volume) =>
-    changed(volume, ['spec', 'claimRef'], (claim) => without(claim, ['uid', 'resourceVersion'])),
+    updateAt(volume, ['spec', 'claimRef'], (claim) => omit(claim, ['uid', 'resourceVersion'])),
   // A token is of one account, which has another uid now; the controller writes a new one.
   Secret: (secret) => {
     if (secret.type !== 'kubernetes.io/service-account-token') return secret
     const uid = 'kubernetes.io/service-account.uid'
     const { data: _, ...rest } = secret
-    return changed(rest, ['metadata', 'annotations'], (all) => without(all, [uid]))
+    return updateAt(rest, ['metadata', 'annotations'], (fields) => omit(fields, [uid]))
   },
 }
 
-const without = (from: Members, names: readonly string[]): Members =>
-  Object.fromEntries(Object.entries(from).filter(([name]) => !names.includes(name)))
+const omit = (object: JsonObject, names: readonly string[]): JsonObject =>
+  Object.fromEntries(Object.entries(object).filter(([name]) => !names.includes(name)))
 
-function at(from: Members, ...path: string[]): Members | undefined {
-  let found: Json | undefined = from
-  for (const name of path) found = isMembers(found) ? found[name] : undefined
-  return isMembers(found) ? found : undefined
+function objectAt(object: JsonObject, ...path: string[]): JsonObject | undefined {
+  let value: Json | undefined = object
+  for (const name of path) value = isJsonObject(value) ? value[name] : undefined
+  return isJsonObject(value) ? value : undefined
 }
 
 /** The same object where there is nothing at the path. */
-function changed(from: Members, path: string[], change: (found: Members) => Members): Members {
+function updateAt(
+  object: JsonObject,
+  path: string[],
+  update: (target: JsonObject) => JsonObject,
+): JsonObject {
   const [name, ...rest] = path
-  if (name === undefined) return change(from)
-  const inner = from[name]
-  return isMembers(inner) ? { ...from, [name]: changed(inner, rest, change) } : from
+  if (name === undefined) return update(object)
+  const child = object[name]
+  return isJsonObject(child) ? { ...object, [name]: updateAt(child, rest, update) } : object
 }
 
 /** Kinds that others need come first; what the list lacks, such as custom resources, last. */
-const order = [
-  ...['Namespace', 'CustomResourceDefinition', 'PriorityClass', 'RuntimeClass', 'StorageClass'],
-  ...['VolumeAttributesClass', 'IngressClass', 'DeviceClass', 'CSIDriver', 'ResourceQuota'],
-  ...['LimitRange', 'PodSecurityPolicy', 'NetworkPolicy', 'ServiceAccount', 'Secret', 'ConfigMap'],
-  ...['PersistentVolume', 'PersistentVolumeClaim', 'ClusterRole', 'ClusterRoleBinding', 'Role'],
-  ...['RoleBinding', 'Service', 'Endpoints', 'EndpointSlice', 'ResourceClaimTemplate'],
-  ...['ResourceClaim', 'PodTemplate', 'Pod', 'ReplicationController', 'ReplicaSet', 'Deployment'],
-  ...[
-    'DaemonSet',
-    'StatefulSet',
-    'HorizontalPodAutoscaler',
-    'PodDisruptionBudget',
-    'Job',
-    'CronJob',
-  ],
-  ...['Ingress', 'APIService'],
+const applyOrder = [
+  'Namespace',
+  'CustomResourceDefinition',
+  'PriorityClass',
+  'RuntimeClass',
+  'StorageClass',
+  'VolumeAttributesClass',
+  'IngressClass',
+  'DeviceClass',
+  'CSIDriver',
+  'ResourceQuota',
+  'LimitRange',
+  'PodSecurityPolicy',
+  'NetworkPolicy',
+  'ServiceAccount',
+  'Secret',
+  'ConfigMap',
+  'PersistentVolume',
+  'PersistentVolumeClaim',
+  'ClusterRole',
+  'ClusterRoleBinding',
+  'Role',
+  'RoleBinding',
+  'Service',
+  'Endpoints',
+  'EndpointSlice',
+  'ResourceClaimTemplate',
+  'ResourceClaim',
+  'PodTemplate',
+  'Pod',
+  'ReplicationController',
+  'ReplicaSet',
+  'Deployment',
+
+  'DaemonSet',
+  'StatefulSet',
+  'HorizontalPodAutoscaler',
+  'PodDisruptionBudget',
+  'Job',
+  'CronJob',
+  'Ingress',
+  'APIService',
 ]
 
 /** Below others: to be applied before them. */
-export function placeOf(kind: string): number {
-  const found = order.indexOf(kind)
+export function applyRank(kind: string): number {
+  const index = applyOrder.indexOf(kind)
   // Webhooks may refuse what comes behind them, until their service runs.
-  if (/WebhookConfiguration$/.test(kind)) return order.length + 1
-  return found < 0 ? order.length : found
+  if (/WebhookConfiguration$/.test(kind)) return applyOrder.length + 1
+  return index < 0 ? applyOrder.length : index
 }
 
 /** Of the controller that made the object, and makes it anew. */
-export function controllerOf({ metadata }: Members): string | undefined {
-  const owners = isMembers(metadata) ? metadata.ownerReferences : undefined
+export function controllerUid({ metadata }: JsonObject): string | undefined {
+  const owners = isJsonObject(metadata) ? metadata.ownerReferences : undefined
   const owner = Array.isArray(owners)
-    ? owners.find((one) => isMembers(one) && one.controller === true)
+    ? owners.find((reference) => isJsonObject(reference) && reference.controller === true)
     : undefined
-  return isMembers(owner) ? String(owner.uid) : undefined
+  return isJsonObject(owner) ? String(owner.uid) : undefined
 }
 
 /** Whatever is applied, a controller or a kubelet writes its own. */
-export function isMade(object: Members): boolean {
+export function isAutoGenerated(object: JsonObject): boolean {
   const { kind } = object
-  const { name, annotations = {}, ...more } = at(object, 'metadata') ?? {}
-  const has = (annotation: string): boolean => isMembers(annotations) && annotation in annotations
+  const { name, annotations = {}, ...otherMetadata } = objectAt(object, 'metadata') ?? {}
+  const hasAnnotation = (annotation: string): boolean =>
+    isJsonObject(annotations) && annotation in annotations
   // Each namespace gets one; what somebody added to it is kept.
-  const isPlain = !('labels' in more) && !has('kubectl.kubernetes.io/last-applied-configuration')
-  const isEmpty = !('imagePullSecrets' in object) && !('secrets' in object)
+  const isUncustomized =
+    !('labels' in otherMetadata) &&
+    !hasAnnotation('kubectl.kubernetes.io/last-applied-configuration')
+  const hasNoSecrets = !('imagePullSecrets' in object) && !('secrets' in object)
   return (
     kind === 'Event' ||
     (kind === 'ConfigMap' && name === 'kube-root-ca.crt') ||
-    (kind === 'ServiceAccount' && name === 'default' && isPlain && isEmpty) ||
-    (kind === 'Endpoints' && has('endpoints.kubernetes.io/last-change-trigger-time')) ||
-    has('kubernetes.io/config.mirror')
+    (kind === 'ServiceAccount' && name === 'default' && isUncustomized && hasNoSecrets) ||
+    (kind === 'Endpoints' && hasAnnotation('endpoints.kubernetes.io/last-change-trigger-time')) ||
+    hasAnnotation('kubernetes.io/config.mirror')
   )
 }

@@ -24,37 +24,37 @@ export interface Field {
 }
 
 /** The number of the message that holds a kind, as the table has it. */
-export function messageOf(apiVersion: string, kind: string): string | undefined {
-  const line = kinds.split('\n').find((one) => one.startsWith(`${apiVersion} `))
+export function findMessage(apiVersion: string, kind: string): string | undefined {
+  const line = kinds.split('\n').find((entry) => entry.startsWith(`${apiVersion} `))
   return line
     ?.split(' ')
-    .find((one) => one.startsWith(`${kind}=`))
+    .find((entry) => entry.startsWith(`${kind}=`))
     ?.slice(kind.length + 1)
 }
 
 let lines: readonly string[] | undefined
-const read = new Map<string, readonly Field[]>()
+const fieldCache = new Map<string, readonly Field[]>()
 
-export function fieldsOf(message: string): readonly Field[] {
-  const known = read.get(message)
-  if (known !== undefined) return known
+export function messageFields(message: string): readonly Field[] {
+  const cached = fieldCache.get(message)
+  if (cached !== undefined) return cached
   lines ??= messages.split('\n')
   const line = lines[Number(message)] ?? ''
-  const fields = line === '' ? [] : line.split(';').map(fieldOf)
-  read.set(message, fields)
+  const fields = line === '' ? [] : line.split(';').map(parseField)
+  fieldCache.set(message, fields)
   return fields
 }
 
-function fieldOf(text: string): Field {
+function parseField(text: string): Field {
   const [name = '', number = '', code = ''] = text.split(' ')
-  const [, signs = '', type = ''] = /^([?0]*[*[{]*)(.*)$/.exec(code) ?? []
+  const [, modifiers = '', type = ''] = /^([?0]*[*[{]*)(.*)$/.exec(code) ?? []
   return {
     name,
     number: Number(number),
-    isOmittedEmpty: signs.includes('?'),
-    isOmittedZero: signs.includes('0'),
-    isNullable: signs.includes('*'),
-    container: signs.includes('[') ? 'list' : signs.includes('{') ? 'map' : undefined,
+    isOmittedEmpty: modifiers.includes('?'),
+    isOmittedZero: modifiers.includes('0'),
+    isNullable: modifiers.includes('*'),
+    container: modifiers.includes('[') ? 'list' : modifiers.includes('{') ? 'map' : undefined,
     type,
   }
 }

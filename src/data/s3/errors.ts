@@ -5,22 +5,22 @@ export class BucketError extends Error {
   override readonly name = 'BucketError'
   readonly code: string
   /** The same request may succeed later, without anybody's doing. */
-  readonly isPassing: boolean
+  readonly isTransient: boolean
 
   constructor(
     message: string,
-    { code, isPassing = false, cause }: { code: string; isPassing?: boolean; cause?: unknown },
+    { code, isTransient = false, cause }: { code: string; isTransient?: boolean; cause?: unknown },
   ) {
     super(message, { cause })
     this.code = code
-    this.isPassing = isPassing
+    this.isTransient = isTransient
   }
 }
 
 /** The status of what did not come. */
-export const noAnswer = 0
+export const noResponseStatus = 0
 
-export interface Refusal {
+export interface S3Failure {
   /** What a message calls the bucket: s3://BUCKET */
   bucket: string
   /** Where it was asked for. */
@@ -31,64 +31,64 @@ export interface Refusal {
   message?: string
   /** Where the bucket is, if the server says so, and where it was looked for. */
   region?: string | undefined
-  asked: string
+  requestedRegion: string
   accessKeyId: string
-  areRenewed?: boolean | undefined
+  hasRenewableCredentials?: boolean | undefined
   /** The right that the request needs, such as `s3:PutObject`. */
-  right: string
+  permission: string
 }
 
 /** Of servers that have no room: AWS never says so, MinIO, Ceph and others do. */
-const isFull = ({ status, code = '' }: Refusal): boolean =>
+const isOutOfSpace = ({ status, code = '' }: S3Failure): boolean =>
   status === 507 || /StorageFull|QuotaExceeded|InsufficientStorage|EntityTooManyBytes/.test(code)
 
 /** They say nothing more than: later. */
-const passing = new Set([noAnswer, 408, 409, 425, 429, 500, 502, 503, 504])
+const transientStatuses = new Set([noResponseStatus, 408, 409, 425, 429, 500, 502, 503, 504])
 
-export function refused(refusal: Refusal): BucketError {
-  const { bucket, host, status, code = '', message } = refusal
-  if (isFull(refusal)) return new BucketError(`${bucket} is full`, { code: 'ENOSPC' })
-  const said = [status || '', code, message].filter(Boolean).join(' ')
-  if (passing.has(status)) {
-    const text = `${host} does not serve ${bucket}: ${said}`
-    return new BucketError(text, { code: 'EAGAIN', isPassing: true })
+export function toBucketError(failure: S3Failure): BucketError {
+  const { bucket, host, status, code = '', message } = failure
+  if (isOutOfSpace(failure)) return new BucketError(`${bucket} is full`, { code: 'ENOSPC' })
+  const details = [status || '', code, message].filter(Boolean).join(' ')
+  if (transientStatuses.has(status)) {
+    const text = `${host} does not serve ${bucket}: ${details}`
+    return new BucketError(text, { code: 'EAGAIN', isTransient: true })
   }
-  const cause = new Error(`${host} answers ${said}`)
-  const why = reasons[code] ?? reasons[status]
-  const text = why === undefined ? `${bucket}: ${cause.message}` : why(refusal)
-  const isPassing = code === 'ExpiredToken' && refusal.areRenewed === true
-  return new BucketError(text, { code: code || String(status), cause, isPassing })
+  const cause = new Error(`${host} answers ${details}`)
+  const formatMessage = messagesByCode[code] ?? messagesByCode[status]
+  const text = formatMessage === undefined ? `${bucket}: ${cause.message}` : formatMessage(failure)
+  const isTransient = code === 'ExpiredToken' && failure.hasRenewableCredentials === true
+  return new BucketError(text, { code: code || String(status), cause, isTransient })
 }
 
-const movedTo = ({ bucket, host, region, asked }: Refusal): string =>
-  region === undefined || region === asked
+const wrongRegionMessage = ({ bucket, host, region, requestedRegion }: S3Failure): string =>
+  region === undefined || region === requestedRegion
     ? `${bucket} is not at ${host}: set AWS_REGION to its region`
-    : `${bucket} is in the region ${region}, not ${asked}: set AWS_REGION=${region}`
+    : `${bucket} is in the region ${region}, not ${requestedRegion}: set AWS_REGION=${region}`
 
-const clockIsOff = ({ host }: Refusal): string =>
+const clockSkewMessage = ({ host }: S3Failure): string =>
   `the clock of this machine differs from that of ${host} by more than the server allows: set it`
 
 /** By the word of the server, or by the status where it sends none. */
-const reasons: Readonly<Record<string, (refusal: Refusal) => string>> = {
+const messagesByCode: Readonly<Record<string, (failure: S3Failure) => string>> = {
   NoSuchBucket: ({ bucket, host }) =>
     `there is no bucket ${bucket} at ${host}: create it, or correct its name or --s3-endpoint`,
-  AccessDenied: ({ bucket, accessKeyId, right }) =>
-    `the access key ${accessKeyId} may not do this in ${bucket}: it needs the right ${right}`,
-  403: ({ bucket, accessKeyId, right }) =>
-    `${bucket} refuses the access key ${accessKeyId}: is its secret right, does it have ${right}?`,
+  AccessDenied: ({ bucket, accessKeyId, permission }) =>
+    `the access key ${accessKeyId} may not do this in ${bucket}: it needs the right ${permission}`,
+  403: ({ bucket, accessKeyId, permission }) =>
+    `${bucket} refuses the access key ${accessKeyId}: is its secret right, does it have ${permission}?`,
   InvalidAccessKeyId: ({ host, accessKeyId }) =>
     `${host} does not know the access key ${accessKeyId}: check AWS_ACCESS_KEY_ID, AWS_PROFILE`,
   SignatureDoesNotMatch: ({ accessKeyId }) =>
     `the secret of the access key ${accessKeyId} is wrong: check AWS_SECRET_ACCESS_KEY`,
   ExpiredToken: ({ accessKeyId }) =>
     `the session of the access key ${accessKeyId} has ended: get new credentials`,
-  RequestTimeTooSkewed: clockIsOff,
-  RequestExpired: clockIsOff,
-  PermanentRedirect: movedTo,
-  TemporaryRedirect: movedTo,
-  AuthorizationHeaderMalformed: movedTo,
-  IllegalLocationConstraintException: movedTo,
-  301: movedTo,
+  RequestTimeTooSkewed: clockSkewMessage,
+  RequestExpired: clockSkewMessage,
+  PermanentRedirect: wrongRegionMessage,
+  TemporaryRedirect: wrongRegionMessage,
+  AuthorizationHeaderMalformed: wrongRegionMessage,
+  IllegalLocationConstraintException: wrongRegionMessage,
+  301: wrongRegionMessage,
   NotImplemented: ({ bucket, host }) =>
     `${bucket}: ${host} lacks a part of S3 that a backup needs, such as conditional writes`,
 }

@@ -6,42 +6,42 @@ import type { FileHandle, FileStat, Files } from '../../platform/files.js'
 import type { Random } from '../../platform/random.js'
 import type { Bucket, StoredObject } from './bucket.js'
 import { BucketError } from './errors.js'
+import { parseS3Location } from './location.js'
 import { ObjectFile } from './object-file.js'
-import { bucketPlace } from './place.js'
 
-interface Parts {
+interface BucketFilesDeps {
   /** Of this machine. */
   readonly files: Files
   readonly random: Random
   bucket(name: string, endpoint?: string): Promise<Bucket>
 }
 
-interface Opened {
+interface OpenObject {
   readonly object: ObjectFile
-  userCount: number
+  refCount: number
 }
 
 export class BucketFiles implements Files {
-  readonly #parts: Parts
+  readonly #deps: BucketFilesDeps
   /** By their names: some read the same file in two passes at once, and it is fetched once. */
-  readonly #opened = new Map<string, Promise<Opened>>()
+  readonly #openObjects = new Map<string, Promise<OpenObject>>()
 
-  constructor(parts: Parts) {
-    this.#parts = parts
+  constructor(deps: BucketFilesDeps) {
+    this.#deps = deps
   }
 
   async open(file: string): Promise<FileHandle> {
-    const opening = this.#opened.get(file) ?? this.#open(file)
-    this.#opened.set(file, opening)
-    const opened = await opening.catch((error) => {
-      this.#opened.delete(file)
+    const opening = this.#openObjects.get(file) ?? this.#open(file)
+    this.#openObjects.set(file, opening)
+    const entry = await opening.catch((error) => {
+      this.#openObjects.delete(file)
       throw error
     })
-    opened.userCount++
-    const { object } = opened
+    entry.refCount++
+    const { object } = entry
     const close = async (): Promise<void> => {
-      if (--opened.userCount > 0) return
-      this.#opened.delete(file)
+      if (--entry.refCount > 0) return
+      this.#openObjects.delete(file)
       await object.close()
     }
     return {
@@ -50,23 +50,24 @@ export class BucketFiles implements Files {
       sync: async () => undefined,
       close,
       [Symbol.asyncDispose]: close,
-      write: refused,
-      truncate: refused,
+      write: rejectWrite,
+      truncate: rejectWrite,
     }
   }
 
-  async #open(file: string): Promise<Opened> {
-    const { bucket, name } = await this.#at(file)
-    const found = await objectIn(bucket, name)
-    if (found === undefined) throw new BucketError(`${file} is not there`, { code: 'ENOENT' })
-    const { files, random } = this.#parts
+  async #open(file: string): Promise<OpenObject> {
+    const { bucket, name } = await this.#resolve(file)
+    const storedObject = await statObject(bucket, name)
+    if (storedObject === undefined)
+      throw new BucketError(`${file} does not exist`, { code: 'ENOENT' })
+    const { files, random } = this.#deps
     const cacheName = path.join(tmpdir(), `tsctl-object-${random.bytes(8).toString('hex')}`)
     const cache = await files.open(cacheName, 'create')
     // Nobody else finds it, and it is gone with this process, whatever ends that.
     await files.remove(cacheName)
-    const { size: sizeBytes, tag } = found
-    const read = (from: number, to: number): Promise<Buffer> => bucket.read(name, from, to, tag)
-    return { object: new ObjectFile({ sizeBytes, read, cache }), userCount: 0 }
+    const { size: sizeBytes, etag } = storedObject
+    const read = (from: number, to: number): Promise<Buffer> => bucket.read(name, from, to, etag)
+    return { object: new ObjectFile({ sizeBytes, read, cache }), refCount: 0 }
   }
 
   async readFile(file: string): Promise<Buffer> {
@@ -77,19 +78,19 @@ export class BucketFiles implements Files {
   }
 
   async list(file: string): Promise<string[]> {
-    const { bucket, name } = await this.#at(file)
+    const { bucket, name } = await this.#resolve(file)
     const folder = name === '' ? '' : `${name}/`
     const names = (await bucket.list(folder)).map((object) => object.name.slice(folder.length))
     // Consoles make an object for the folder itself.
-    return names.filter((own) => own !== '')
+    return names.filter((entryName) => entryName !== '')
   }
 
   async stat(file: string): Promise<FileStat | undefined> {
-    const { bucket, name } = await this.#at(file)
-    const found = await objectIn(bucket, name)
-    if (found === undefined && (await this.list(file)).length === 0) return undefined
-    const isFile = found !== undefined
-    return { isFile, isDirectory: !isFile, size: found?.size ?? 0, mode: 0o400, inode: 0n }
+    const { bucket, name } = await this.#resolve(file)
+    const storedObject = await statObject(bucket, name)
+    if (storedObject === undefined && (await this.list(file)).length === 0) return undefined
+    const isFile = storedObject !== undefined
+    return { isFile, isDirectory: !isFile, size: storedObject?.size ?? 0, mode: 0o400, inode: 0n }
   }
 
   async exists(file: string): Promise<boolean> {
@@ -100,22 +101,25 @@ export class BucketFiles implements Files {
     return file
   }
 
-  readonly makeDir = refused
-  readonly rename = refused
-  readonly remove = refused
-  readonly syncDir = refused
+  readonly makeDir = rejectWrite
+  readonly rename = rejectWrite
+  readonly remove = rejectWrite
+  readonly syncDir = rejectWrite
 
-  async #at(file: string): Promise<{ bucket: Bucket; name: string }> {
-    const place = bucketPlace(file)
-    if (place === undefined) throw new Error(`${file} is not in a bucket`)
-    return { bucket: await this.#parts.bucket(place.bucket, place.endpoint), name: place.name }
+  async #resolve(file: string): Promise<{ bucket: Bucket; name: string }> {
+    const location = parseS3Location(file)
+    if (location === undefined) throw new Error(`${file} is not in a bucket`)
+    return {
+      bucket: await this.#deps.bucket(location.bucket, location.endpoint),
+      name: location.name,
+    }
   }
 }
 
-const objectIn = async (bucket: Bucket, name: string): Promise<StoredObject | undefined> =>
+const statObject = async (bucket: Bucket, name: string): Promise<StoredObject | undefined> =>
   name === '' ? undefined : bucket.stat(name)
 
-async function refused(): Promise<never> {
+async function rejectWrite(): Promise<never> {
   const problem = 'a bucket can only be written to by `snapshot save` and `backup follow`'
   throw new BucketError(problem, { code: 'ENOTSUP' })
 }

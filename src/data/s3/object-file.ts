@@ -4,7 +4,7 @@
 // ones on their way.
 import type { FileHandle } from '../../platform/files.js'
 
-interface Parts {
+interface ObjectFileDeps {
   readonly sizeBytes: number
   /** Bytes from `from` up to `to`. */
   read(from: number, to: number): Promise<Buffer>
@@ -13,67 +13,75 @@ interface Parts {
 }
 
 /** A request takes as long as a megabyte. */
-export const blockSize = 2 * 1024 * 1024
-const aheadMax = 3
+export const blockSizeBytes = 2 * 1024 * 1024
+const readAheadBlocks = 3
 /** At a time. More would only take memory. */
-const lanesMax = 4
+const concurrentDownloadsMax = 4
 
 export class ObjectFile implements Omit<FileHandle, 'write' | 'truncate'> {
-  readonly #parts: Parts
+  readonly #deps: ObjectFileDeps
   /** By their numbers, from the time at which they are asked for. */
   readonly #blocks = new Map<number, Promise<void>>()
   /** The last request of each. */
-  readonly #lanes: Promise<void>[] = Array.from({ length: lanesMax }, () => Promise.resolve())
-  #lane = 0
+  readonly #queues: Promise<void>[] = Array.from({ length: concurrentDownloadsMax }, () =>
+    Promise.resolve(),
+  )
+  #nextQueue = 0
 
-  constructor(parts: Parts) {
-    this.#parts = parts
+  constructor(deps: ObjectFileDeps) {
+    this.#deps = deps
   }
 
   async read(buffer: Uint8Array, position: number): Promise<number> {
-    const { sizeBytes, cache } = this.#parts
+    const { sizeBytes, cache } = this.#deps
     const end = Math.min(position + buffer.length, sizeBytes)
     if (position >= end) return 0
-    const first = Math.floor(position / blockSize)
-    const last = Math.floor((end - 1) / blockSize)
-    const isInOrder = this.#blocks.has(first - 1)
-    const needed: Promise<void>[] = []
-    for (let at = first; at <= last + (isInOrder ? aheadMax : 0); at++) {
-      const block = this.#block(at)
-      if (at <= last) needed.push(block)
+    const firstBlock = Math.floor(position / blockSizeBytes)
+    const lastBlock = Math.floor((end - 1) / blockSizeBytes)
+    const isSequential = this.#blocks.has(firstBlock - 1)
+    const requiredBlocks: Promise<void>[] = []
+    for (
+      let blockIndex = firstBlock;
+      blockIndex <= lastBlock + (isSequential ? readAheadBlocks : 0);
+      blockIndex++
+    ) {
+      const block = this.#ensureBlock(blockIndex)
+      if (blockIndex <= lastBlock) requiredBlocks.push(block)
     }
-    await Promise.all(needed)
+    await Promise.all(requiredBlocks)
     return cache.read(buffer.subarray(0, end - position), position)
   }
 
-  #block(at: number): Promise<void> {
-    const known = this.#blocks.get(at)
-    if (known !== undefined) return known
-    const lane = this.#lane++ % lanesMax
-    const block = (this.#lanes[lane] ?? Promise.resolve()).then(() => this.#fetch(at))
+  #ensureBlock(blockIndex: number): Promise<void> {
+    const existing = this.#blocks.get(blockIndex)
+    if (existing !== undefined) return existing
+    const queueIndex = this.#nextQueue++ % concurrentDownloadsMax
+    const block = (this.#queues[queueIndex] ?? Promise.resolve()).then(() =>
+      this.#fetch(blockIndex),
+    )
     // Whoever needs the block is told, and whoever needs it later tries again.
-    this.#lanes[lane] = block.catch(() => void this.#blocks.delete(at))
-    this.#blocks.set(at, block)
+    this.#queues[queueIndex] = block.catch(() => void this.#blocks.delete(blockIndex))
+    this.#blocks.set(blockIndex, block)
     return block
   }
 
-  async #fetch(at: number): Promise<void> {
-    const { sizeBytes, read, cache } = this.#parts
-    const from = at * blockSize
+  async #fetch(blockIndex: number): Promise<void> {
+    const { sizeBytes, read, cache } = this.#deps
+    const from = blockIndex * blockSizeBytes
     if (from >= sizeBytes) return
-    const bytes = await read(from, Math.min(from + blockSize, sizeBytes))
+    const bytes = await read(from, Math.min(from + blockSizeBytes, sizeBytes))
     await cache.write([bytes], from)
   }
 
   async size(): Promise<number> {
-    return this.#parts.sizeBytes
+    return this.#deps.sizeBytes
   }
 
   async sync(): Promise<void> {}
 
   async close(): Promise<void> {
-    await Promise.all(this.#lanes)
-    await this.#parts.cache.close()
+    await Promise.all(this.#queues)
+    await this.#deps.cache.close()
   }
 
   [Symbol.asyncDispose](): Promise<void> {

@@ -1,10 +1,10 @@
 // request.ts: one request to a server of the S3 kind: signed, limited in time, and sent again with
 // growing pauses while the server is busy or cannot be reached.
-import { jittered, pause } from '../../connection/retry.js'
+import { pause, withJitter } from '../../connection/retry.js'
 import type { Clock } from '../../platform/clock.js'
 import type { Random } from '../../platform/random.js'
-import { noAnswer, type Refusal, refused } from './errors.js'
-import { type Credentials, signedHeaders, strictly } from './signature.js'
+import { noResponseStatus, type S3Failure, toBucketError } from './errors.js'
+import { awsUriEncode, type Credentials, signedHeaders } from './signature.js'
 
 export interface BucketSettings {
   /** Undefined: AWS itself. */
@@ -13,7 +13,7 @@ export interface BucketSettings {
   /** Asked for with each request: some are only good for an hour. */
   credentials(): Promise<Credentials>
   /** Somebody writes them anew, so that a session that has ended is no reason to give up. */
-  readonly areRenewed?: boolean
+  readonly hasRenewableCredentials?: boolean
   readonly clock: Clock
   readonly random: Random
 }
@@ -26,62 +26,71 @@ export interface BucketRequest {
   readonly headers?: Readonly<Record<string, string>>
   readonly body?: Uint8Array
   /** What the user needs for it, such as `PutObject`. */
-  readonly right: string
+  readonly permission: string
 }
 
-export interface Answer {
+export interface BucketResponse {
   readonly status: number
   readonly headers: Headers
   readonly body: Buffer
 }
 
 /** With pauses of 0.1 s, 0.3 s and so on, a server has 12 s to recover. */
-const triesMax = 6
-const firstPauseMs = 100
-const pauseGrowth = 3
+const attemptsMax = 6
+const initialBackoffMs = 100
+const backoffFactor = 3
 /** For an answer to begin and end; longer by what the slowest useful line needs for the bytes. */
-const answerMsMax = 20_000
+const responseTimeoutMs = 20_000
 const bytesPerMsMin = 50
 
 /** Resolves with any answer that `expected` has. Throws BucketError. */
-export async function send(
+export async function sendRequest(
   bucket: string,
   settings: BucketSettings,
   request: BucketRequest,
-  expected: readonly number[],
-): Promise<Answer> {
-  const address = addressOf(bucket, settings)
-  let pauseMs = firstPauseMs
-  for (let tries = 1; ; tries++) {
-    const answer = await sendOnce(address, settings, request)
-    const said = Math.floor(answer.status / 100) === 2 ? undefined : problemIn(answer)
-    const isAboutObject = !/^(NoSuchBucket|ExpiredToken)$/.test(said?.code ?? '')
-    if (expected.includes(answer.status) && isAboutObject) return answer
+  expectedStatuses: readonly number[],
+): Promise<BucketResponse> {
+  const baseUrl = bucketBaseUrl(bucket, settings)
+  let backoffMs = initialBackoffMs
+  for (let attempt = 1; ; attempt++) {
+    const response = await sendOnce(baseUrl, settings, request)
+    const errorDetails =
+      Math.floor(response.status / 100) === 2 ? undefined : parseErrorDetails(response)
+    const isAboutObject = !/^(NoSuchBucket|ExpiredToken)$/.test(errorDetails?.code ?? '')
+    if (expectedStatuses.includes(response.status) && isAboutObject) return response
     const { accessKeyId, sessionToken } = await settings.credentials()
     // MinIO forgets the key of a session that has ended.
-    const isEnded = sessionToken !== undefined && said?.code === 'InvalidAccessKeyId'
-    const error = refused({
-      ...{ bucket: `s3://${bucket}`, host: new URL(address).host, asked: settings.region },
-      ...{ status: answer.status, ...said, accessKeyId, right: `s3:${request.right}` },
-      ...(isEnded && { code: 'ExpiredToken' }),
-      areRenewed: settings.areRenewed,
+    const isSessionExpired =
+      sessionToken !== undefined && errorDetails?.code === 'InvalidAccessKeyId'
+    const error = toBucketError({
+      bucket: `s3://${bucket}`,
+      host: new URL(baseUrl).host,
+      requestedRegion: settings.region,
+      status: response.status,
+      ...errorDetails,
+      accessKeyId,
+      permission: `s3:${request.permission}`,
+      ...(isSessionExpired && { code: 'ExpiredToken' }),
+      hasRenewableCredentials: settings.hasRenewableCredentials,
     })
     // For new credentials only a follower has the time to wait.
-    if (error.code !== 'EAGAIN' || tries === triesMax) throw error
-    await pause(settings, jittered(pauseMs, settings.random))
-    pauseMs *= pauseGrowth
+    if (error.code !== 'EAGAIN' || attempt === attemptsMax) throw error
+    await pause(settings, withJitter(backoffMs, settings.random))
+    backoffMs *= backoffFactor
   }
 }
 
 async function sendOnce(
-  address: string,
+  baseUrl: string,
   { region, credentials, clock }: BucketSettings,
   { method, name = '', query = {}, headers = {}, body = Buffer.alloc(0) }: BucketRequest,
-): Promise<Answer> {
-  const words = Object.entries(query)
-    .map(([key, value]) => `${strictly(key)}=${strictly(value)}`)
+): Promise<BucketResponse> {
+  const queryParams = Object.entries(query)
+    .map(([key, value]) => `${awsUriEncode(key)}=${awsUriEncode(value)}`)
     .sort()
-  const url = new URL(`${address}/${name.split('/').map(strictly).join('/')}?${words.join('&')}`)
+  const url = new URL(
+    `${baseUrl}/${name.split('/').map(awsUriEncode).join('/')}?${queryParams.join('&')}`,
+  )
   const signing = { region, credentials: await credentials(), time: clock.wall() }
   const options: RequestInit = {
     method,
@@ -89,7 +98,7 @@ async function sendOnce(
     body: method === 'GET' || method === 'HEAD' ? null : body,
     // A signature is good for one place.
     redirect: 'manual',
-    signal: AbortSignal.timeout(answerMsMax + Math.ceil(body.length / bytesPerMsMin)),
+    signal: AbortSignal.timeout(responseTimeoutMs + Math.ceil(body.length / bytesPerMsMin)),
   }
   try {
     const response = await fetch(url, options)
@@ -98,13 +107,13 @@ async function sendOnce(
   } catch (error) {
     // fetch() itself says no more than that it failed.
     const { cause, message } = error as Error & { cause?: NodeJS.ErrnoException }
-    const why = cause?.message || cause?.code || message
-    return { status: noAnswer, headers: new Headers(), body: Buffer.from(why) }
+    const reason = cause?.message || cause?.code || message
+    return { status: noResponseStatus, headers: new Headers(), body: Buffer.from(reason) }
   }
 }
 
 /** Without a slash at its end. Servers of one's own rarely have a host name for each bucket. */
-export function addressOf(
+export function bucketBaseUrl(
   bucket: string,
   { endpoint, region }: Pick<BucketSettings, 'endpoint' | 'region'>,
 ): string {
@@ -114,29 +123,33 @@ export function addressOf(
   return bucket.includes('.') ? `https://${host}/${bucket}` : `https://${bucket}.${host}`
 }
 
-function problemIn({
+function parseErrorDetails({
   status,
   headers,
   body,
-}: Answer): Pick<Refusal, 'code' | 'message' | 'region'> {
+}: BucketResponse): Pick<S3Failure, 'code' | 'message' | 'region'> {
   const text = body.toString()
-  const [code = '', message] = [fieldIn(text, 'Code'), fieldIn(text, 'Message')]
-  const region = headers.get('x-amz-bucket-region') ?? fieldIn(text, 'Region')
-  return { code, region, message: message ?? (status === noAnswer ? text : '') }
+  const [code = '', message] = [xmlField(text, 'Code'), xmlField(text, 'Message')]
+  const region = headers.get('x-amz-bucket-region') ?? xmlField(text, 'Region')
+  return { code, region, message: message ?? (status === noResponseStatus ? text : '') }
 }
 
 /** The content of the first element of that name, which has no others inside. */
-export function fieldIn(xml: string, name: string): string | undefined {
+export function xmlField(xml: string, name: string): string | undefined {
   const content = new RegExp(`<${name}(?: [^>]*)?>([^<]*)</${name}>`).exec(xml)?.[1]
-  return content === undefined ? undefined : unescaped(content)
+  return content === undefined ? undefined : unescapeXml(content)
 }
 
-const entities: Readonly<Record<string, string>> = {
-  ...{ amp: '&', lt: '<', gt: '>', quot: '"', apos: "'" },
+const xmlEntities: Readonly<Record<string, string>> = {
+  amp: '&',
+  lt: '<',
+  gt: '>',
+  quot: '"',
+  apos: "'",
 }
 
-const unescaped = (text: string): string =>
-  text.replace(/&(?:#(\d+)|#x([\da-f]+)|(\w+));/gi, (all, decimal, hex, word) => {
-    if (word !== undefined) return entities[word] ?? all
+const unescapeXml = (text: string): string =>
+  text.replace(/&(?:#(\d+)|#x([\da-f]+)|(\w+));/gi, (match, decimal, hex, entityName) => {
+    if (entityName !== undefined) return xmlEntities[entityName] ?? match
     return String.fromCodePoint(decimal === undefined ? Number.parseInt(hex, 16) : Number(decimal))
   })

@@ -12,82 +12,88 @@ import { BucketError } from './errors.js'
 import type { BucketSettings } from './request.js'
 import type { Credentials } from './signature.js'
 
-interface Machine {
+interface SettingsDeps {
   readonly env: Readonly<Record<string, string | undefined>>
   readonly files: Pick<Files, 'readFile'>
   readonly clock: Clock
   readonly random: Random
 }
 
-export async function bucketSettings(machine: Machine): Promise<BucketSettings> {
-  const { env, clock, random } = machine
-  const fields = await profileOf(machine)
-  let known: Credentials | undefined
-  const found =
+export async function loadBucketSettings(deps: SettingsDeps): Promise<BucketSettings> {
+  const { env, clock, random } = deps
+  const fields = await readProfile(deps)
+  let lastCredentials: Credentials | undefined
+  const configuredEndpoint =
     env.AWS_ENDPOINT_URL_S3 ||
     env.AWS_ENDPOINT_URL ||
     fields.get('s3.endpoint_url') ||
     fields.get('endpoint_url')
   return {
-    ...{ endpoint: found && checkedEndpoint(found), clock, random },
+    endpoint: configuredEndpoint && validateEndpoint(configuredEndpoint),
+    clock,
+    random,
     region: env.AWS_REGION || env.AWS_DEFAULT_REGION || fields.get('region') || 'us-east-1',
-    areRenewed: credentialsIn(env) === undefined,
+    hasRenewableCredentials: credentialsFromEnv(env) === undefined,
     // Read again each time: what is only good for an hour is written anew by another tool. Half
     // written files have none for a moment.
     credentials: async () => {
-      known = credentialsIn(env) ?? inProfile(await profileOf(machine)) ?? known
-      return known ?? missing(nameOf(machine))
+      lastCredentials =
+        credentialsFromEnv(env) ??
+        credentialsFromProfile(await readProfile(deps)) ??
+        lastCredentials
+      return lastCredentials ?? throwMissingCredentials(profileName(deps))
     },
   }
 }
 
-function checkedEndpoint(endpoint: string): string {
+function validateEndpoint(endpoint: string): string {
   const url = URL.canParse(endpoint) ? new URL(endpoint) : undefined
-  const isPlain = url?.search === '' && url.username === '' && url.password === ''
-  if (/^https?:$/.test(url?.protocol ?? '') && isPlain) return endpoint
-  const shown = endpoint.replace(/\/\/.*@/, '//…@')
-  const problem = `the endpoint of S3 is a URL such as https://s3.example.com, not ${shown}`
+  const hasNoQueryOrLogin = url?.search === '' && url.username === '' && url.password === ''
+  if (/^https?:$/.test(url?.protocol ?? '') && hasNoQueryOrLogin) return endpoint
+  const redactedUrl = endpoint.replace(/\/\/.*@/, '//…@')
+  const problem = `the endpoint of S3 is a URL such as https://s3.example.com, not ${redactedUrl}`
   throw new BucketError(problem, { code: 'EINVAL' })
 }
 
-function credentialsIn(env: Machine['env']): Credentials | undefined {
+function credentialsFromEnv(env: SettingsDeps['env']): Credentials | undefined {
   const { AWS_ACCESS_KEY_ID: accessKeyId, AWS_SECRET_ACCESS_KEY: secretAccessKey } = env
   if (!accessKeyId || !secretAccessKey) return undefined
   return { accessKeyId, secretAccessKey, sessionToken: env.AWS_SESSION_TOKEN || undefined }
 }
 
-type Fields = ReadonlyMap<string, string>
+type ProfileFields = ReadonlyMap<string, string>
 
-const nameOf = ({ env }: Machine): string => env.AWS_PROFILE || env.AWS_DEFAULT_PROFILE || 'default'
+const profileName = ({ env }: SettingsDeps): string =>
+  env.AWS_PROFILE || env.AWS_DEFAULT_PROFILE || 'default'
 
-function inProfile(fields: Fields): Credentials | undefined {
+function credentialsFromProfile(fields: ProfileFields): Credentials | undefined {
   const accessKeyId = fields.get('aws_access_key_id')
   const secretAccessKey = fields.get('aws_secret_access_key')
   if (!accessKeyId || !secretAccessKey) return undefined
   return { accessKeyId, secretAccessKey, sessionToken: fields.get('aws_session_token') }
 }
 
-function missing(name: string): never {
+function throwMissingCredentials(name: string): never {
   const profile = `the profile "${name}" has no access key`
-  const advice = 'set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_PROFILE'
-  throw new BucketError(`no credentials for S3: ${profile}; ${advice}`, { code: 'EACCES' })
+  const hint = 'set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_PROFILE'
+  throw new BucketError(`no credentials for S3: ${profile}; ${hint}`, { code: 'EACCES' })
 }
 
 /** Of both files; the one with the credentials is stronger. */
-async function profileOf(machine: Machine): Promise<Fields> {
-  const { env } = machine
-  const name = nameOf(machine)
+async function readProfile(deps: SettingsDeps): Promise<ProfileFields> {
+  const { env } = deps
+  const name = profileName(deps)
   const folder = path.join(env.HOME || env.USERPROFILE || '', '.aws')
-  const config = await textOf(env.AWS_CONFIG_FILE || path.join(folder, 'config'), machine)
+  const config = await readOptionalFile(env.AWS_CONFIG_FILE || path.join(folder, 'config'), deps)
   const file = env.AWS_SHARED_CREDENTIALS_FILE || path.join(folder, 'credentials')
-  const credentials = await textOf(file, machine)
+  const credentials = await readOptionalFile(file, deps)
   return new Map([
-    ...fieldsOf(config, (section) => section === name || section === `profile ${name}`),
-    ...fieldsOf(credentials, (section) => section === name),
+    ...parseIniSection(config, (section) => section === name || section === `profile ${name}`),
+    ...parseIniSection(credentials, (section) => section === name),
   ])
 }
 
-async function textOf(file: string, { files }: Machine): Promise<string> {
+async function readOptionalFile(file: string, { files }: SettingsDeps): Promise<string> {
   try {
     return (await files.readFile(file)).toString()
   } catch (error) {
@@ -100,21 +106,24 @@ async function textOf(file: string, { files }: Machine): Promise<string> {
  * The fields of one section. `s3 =` with nothing behind it has fields of its own on the next lines,
  * further to the right: they are called `s3.endpoint_url` and the like.
  */
-export function fieldsOf(text: string, isWanted: (section: string) => boolean): Fields {
+export function parseIniSection(
+  text: string,
+  matchesSection: (section: string) => boolean,
+): ProfileFields {
   const fields = new Map<string, string>()
-  let isInside = false
+  let isInSection = false
   let parent = ''
   for (const line of text.replace(/^\uFEFF/, '').split(/\r\n?|\n/)) {
     const content = line.replace(/(^|\s)[#;].*$/, '').trimEnd()
     const section = /^\s*\[([^\]]*)\]/.exec(content)?.[1]
     if (section !== undefined) {
-      isInside = isWanted(section.replaceAll(/["']/g, '').trim().replaceAll(/\s+/g, ' '))
+      isInSection = matchesSection(section.replaceAll(/["']/g, '').trim().replaceAll(/\s+/g, ' '))
       parent = ''
     }
-    const [, blanks = '', key, value = ''] = /^(\s*)([^=\s]+)\s*=\s*(.*)$/.exec(content) ?? []
+    const [, indent = '', key, value = ''] = /^(\s*)([^=\s]+)\s*=\s*(.*)$/.exec(content) ?? []
     if (section !== undefined || key === undefined) continue
-    if (blanks === '') parent = ''
-    if (isInside) fields.set(`${parent}${key.toLowerCase()}`, value)
+    if (indent === '') parent = ''
+    if (isInSection) fields.set(`${parent}${key.toLowerCase()}`, value)
     if (value === '') parent = `${key.toLowerCase()}.`
   }
   return fields

@@ -14,11 +14,11 @@ import { type Entry, EntryType } from '../../protocol/etcd/gen/raft.js'
 import { InternalRaftRequest } from '../../protocol/etcd/gen/raft_internal.js'
 import type { TxnRequest } from '../../protocol/etcd/gen/rpc.js'
 import { decodeV2Request } from '../../storage/v2-request.js'
-import { readLog, walSnapshots } from '../../storage/wal/reader.js'
-import { keyAt, pairAt, revisionAt } from './history.js'
-import { type Interval, isInside } from './interval.js'
+import { readWal, readWalSnapshots } from '../../storage/wal/reader.js'
+import { findDeniedRequests } from './denied-requests.js'
+import { type Interval, isInInterval } from './interval.js'
+import { keyAt, keyValueAt, revisionAt } from './key-bucket.js'
 import type { Records } from './records.js'
-import { refusedAmong } from './refusals.js'
 import type { LoggedRequest } from './replay.js'
 
 interface Authors {
@@ -31,36 +31,36 @@ interface Authors {
 }
 
 /** Throws CorruptionError for a damaged log. */
-export async function authorsIn(
+export async function readAuthors(
   dataDir: string,
   records: Records,
   { files }: { files: Files },
 ): Promise<Authors> {
   const walDir = `${dataDir}/member/wal`
   const options = { files, log: silentLog }
-  const [oldest = { index: 0, term: 0 }] = await walSnapshots(walDir, options)
-  const { entries } = await readLog(walDir, oldest, options)
-  const requests = entries.flatMap(requestIn)
-  const refused = await refusedAmong(requests, { dataDir, files })
-  const writes = requests.flatMap((each) => (refused.has(each) ? [] : writeOf(each)))
-  const revisions = await lastRevisions(records, writes.length)
-  return assigned(writes, revisions, records.lastRevision)
+  const [oldest = { index: 0, term: 0 }] = await readWalSnapshots(walDir, options)
+  const { entries } = await readWal(walDir, oldest, options)
+  const requests = entries.flatMap(decodeRequest)
+  const denied = await findDeniedRequests(requests, { dataDir, files })
+  const writes = requests.flatMap((request) => (denied.has(request) ? [] : toWrites(request)))
+  const revisions = await readLastRevisions(records, writes.length)
+  return matchAuthors(writes, revisions, records.lastRevision)
 }
 
 /** A request that may have written something. */
-interface Write {
+interface WriteRequest {
   readonly user: string
   readonly puts: readonly { key: Buffer; value: Buffer | undefined }[]
   readonly deletions: readonly Interval[]
   readonly lease: bigint | undefined
 }
 
-function requestIn({ Type, Data, Index: index }: Entry): LoggedRequest[] {
+function decodeRequest({ Type, Data, Index: index }: Entry): LoggedRequest[] {
   if (Type !== EntryType.EntryNormal || !Data?.length || decodeV2Request(Data)) return []
   return [{ request: InternalRaftRequest.decode(Data), index }]
 }
 
-function writeOf({ request }: LoggedRequest): Write[] {
+function toWrites({ request }: LoggedRequest): WriteRequest[] {
   const { header, put, delete_range, txn, lease_revoke } = request
   const user = header?.username ?? ''
   if (lease_revoke) return [{ user, puts: [], deletions: [], lease: BigInt(lease_revoke.ID) }]
@@ -72,87 +72,93 @@ function writeOf({ request }: LoggedRequest): Write[] {
 }
 
 type Operation = Partial<TxnRequest['success'][number]>
-interface Growing {
+interface MutableWrite {
   readonly puts: { key: Buffer; value: Buffer | undefined }[]
   readonly deletions: Interval[]
 }
 
-function addTxn({ success, failure }: TxnRequest, write: Growing): void {
+function addTxn({ success, failure }: TxnRequest, write: MutableWrite): void {
   for (const operation of [...success, ...failure]) addOperation(operation, write)
 }
 
-function addOperation(operation: Operation, write: Growing): void {
+function addOperation(operation: Operation, write: MutableWrite): void {
   const { request_put: put, request_delete_range: deletion, request_txn: txn } = operation
   if (put) write.puts.push({ key: put.key, value: put.ignore_value ? undefined : put.value })
   if (txn) addTxn(txn, write)
   if (!deletion) return
   const { key, range_end: end } = deletion
-  const isOpen = end.length === 1 && end[0] === 0
-  const after = end.length === 0 ? Buffer.concat([key, Buffer.of(0)]) : end
-  write.deletions.push({ from: key, end: isOpen ? undefined : after })
+  const isOpenEnded = end.length === 1 && end[0] === 0
+  const intervalEnd = end.length === 0 ? Buffer.concat([key, Buffer.of(0)]) : end
+  write.deletions.push({ from: key, end: isOpenEnded ? undefined : intervalEnd })
 }
 
-interface Revision {
+interface RevisionChanges {
   readonly main: number
   readonly changes: { key: Buffer; value: Buffer | undefined; lease: bigint }[]
 }
 
 /** Each request makes one revision at most, so older ones are of requests that are gone. */
-async function lastRevisions(records: Records, count: number): Promise<readonly Revision[]> {
+async function readLastRevisions(
+  records: Records,
+  count: number,
+): Promise<readonly RevisionChanges[]> {
   const oldest = records.lastRevision - count
-  const revisions: Revision[] = []
+  const revisions: RevisionChanges[] = []
   const leases = new Map<string, bigint>()
   for await (const block of records.blocks()) {
-    for (let at = 0; at < block.count; at++) {
-      const { main, tombstone } = revisionAt(records, block, at)
-      const { start, end } = keyAt(records, block, at)
-      const name = block.bytes.toString('latin1', start, end)
-      const pair = tombstone ? undefined : pairAt(records, block, at)
-      const lease = pair?.lease ?? leases.get(name) ?? 0n
-      if (pair === undefined || lease === 0n) leases.delete(name)
-      else leases.set(name, lease)
+    for (let index = 0; index < block.count; index++) {
+      const { main, tombstone } = revisionAt(records, block, index)
+      const { start, end } = keyAt(records, block, index)
+      const keyText = block.bytes.toString('latin1', start, end)
+      const kv = tombstone ? undefined : keyValueAt(records, block, index)
+      const lease = kv?.lease ?? leases.get(keyText) ?? 0n
+      if (kv === undefined || lease === 0n) leases.delete(keyText)
+      else leases.set(keyText, lease)
       if (main <= oldest) continue
       if (revisions.at(-1)?.main !== main) revisions.push({ main, changes: [] })
       const key = Buffer.from(block.bytes.subarray(start, end))
-      const value = pair && Buffer.from(pair.value)
+      const value = kv && Buffer.from(kv.value)
       revisions.at(-1)?.changes.push({ key, value, lease })
     }
   }
   return revisions
 }
 
-function couldMake({ puts, deletions, lease: revoked }: Write, { changes }: Revision): boolean {
+function couldProduce(
+  { puts, deletions, lease: revokedLease }: WriteRequest,
+  { changes }: RevisionChanges,
+): boolean {
   return changes.every(({ key, value, lease }) => {
     if (value !== undefined) {
       return puts.some((put) => put.key.equals(key) && (put.value?.equals(value) ?? true))
     }
-    if (revoked !== undefined) return revoked === lease
-    return deletions.some((each) => isInside(key, { start: 0, end: key.length }, each))
+    if (revokedLease !== undefined) return revokedLease === lease
+    return deletions.some((interval) => isInInterval(key, { start: 0, end: key.length }, interval))
   })
 }
 
-function assigned(
-  writes: readonly Write[],
-  revisions: readonly Revision[],
+function matchAuthors(
+  writes: readonly WriteRequest[],
+  revisions: readonly RevisionChanges[],
   lastRevision: number,
 ): Authors {
-  const latest = new Map<number, number>()
-  let at = writes.length
+  const latestWriteIndex = new Map<number, number>()
+  let index = writes.length
   for (const revision of revisions.toReversed()) {
     // Those that come later were made by requests behind this one.
-    at = Math.min(at, writes.length - (lastRevision - revision.main)) - 1
-    while (at >= 0 && !isBy(writes[at], revision)) at--
-    if (at < 0) break
-    latest.set(revision.main, at)
+    index = Math.min(index, writes.length - (lastRevision - revision.main)) - 1
+    while (index >= 0 && !isCandidate(writes[index], revision)) index--
+    if (index < 0) break
+    latestWriteIndex.set(revision.main, index)
   }
   const users = new Map<number, readonly string[]>()
   let next = 0
   for (const revision of revisions) {
-    const last = latest.get(revision.main)
+    const last = latestWriteIndex.get(revision.main)
     if (last === undefined) continue
-    while (next < last && !isBy(writes[next], revision)) next++
-    const possible = writes.slice(next, last + 1).filter((write) => isBy(write, revision))
-    users.set(revision.main, [...new Set(possible.map(({ user }) => user))])
+    while (next < last && !isCandidate(writes[next], revision)) next++
+    const candidates = writes.slice(next, last + 1).filter((write) => isCandidate(write, revision))
+    users.set(revision.main, [...new Set(candidates.map(({ user }) => user))])
     next++
   }
   const [firstRevision] = users.keys()
@@ -160,11 +166,11 @@ function assigned(
     firstRevision,
     hasUsers: writes.some(({ user }) => user !== ''),
     of: (revision) => {
-      const named = users.get(revision)
-      return named?.some((user) => user !== '') ? named : undefined
+      const names = users.get(revision)
+      return names?.some((user) => user !== '') ? names : undefined
     },
   }
 }
 
-const isBy = (write: Write | undefined, revision: Revision): boolean =>
-  write !== undefined && couldMake(write, revision)
+const isCandidate = (write: WriteRequest | undefined, revision: RevisionChanges): boolean =>
+  write !== undefined && couldProduce(write, revision)

@@ -2,17 +2,17 @@
 // there exactly when the size leaves 32 over a multiple of 512; a bare copy of a database has none.
 import { createHash } from 'node:crypto'
 import type { FileHandle, Files } from '../../platform/files.js'
-import { systemReason } from '../../platform/system-error.js'
+import { formatSystemError } from '../../platform/system-error.js'
 import { SnapshotError } from './errors.js'
 import { hashOnThread } from './hash-thread.js'
 
 export const digestSize = 32
 export const blockSize = 512
-const readSize = 1024 * 1024
+const chunkBytes = 1024 * 1024
 
 export const hasDigest = (sizeBytes: number): boolean => sizeBytes % blockSize === digestSize
 
-export interface DigestReading {
+export interface DigestResult {
   /** SHA-256 of the content as it is. */
   computed: Buffer
   /** The digest that the file carries, or undefined when it has none. */
@@ -22,32 +22,32 @@ export interface DigestReading {
 }
 
 /** Starting a thread takes longer than hashing this much. */
-const threadSizeMin = 32 * 1024 * 1024
+const threadBytesMin = 32 * 1024 * 1024
 
 /** Reads the whole file once, in pieces. */
 export async function readDigest(
   handle: FileHandle,
   { signal }: { signal?: AbortSignal | undefined } = {},
-): Promise<DigestReading> {
+): Promise<DigestResult> {
   const sizeBytes = await handle.size()
   const contentBytes = hasDigest(sizeBytes) ? sizeBytes - digestSize : sizeBytes
   const { descriptor } = handle
   const computed =
-    descriptor === undefined || contentBytes < threadSizeMin
-      ? await hashHere(handle, contentBytes, signal)
+    descriptor === undefined || contentBytes < threadBytesMin
+      ? await hashInline(handle, contentBytes, signal)
       : await hashOnThread(descriptor, contentBytes, signal)
   const stored = contentBytes < sizeBytes ? Buffer.alloc(digestSize) : undefined
   if (stored !== undefined) await handle.read(stored, contentBytes)
   return { computed, stored, contentBytes }
 }
 
-async function hashHere(handle: FileHandle, sizeBytes: number, signal: AbortSignal | undefined) {
+async function hashInline(handle: FileHandle, sizeBytes: number, signal: AbortSignal | undefined) {
   const hash = createHash('sha256')
-  const piece = Buffer.allocUnsafe(Math.min(readSize, sizeBytes))
-  for (let at = 0; at < sizeBytes; at += readSize) {
-    const size = await handle.read(piece, at)
+  const chunk = Buffer.allocUnsafe(Math.min(chunkBytes, sizeBytes))
+  for (let offset = 0; offset < sizeBytes; offset += chunkBytes) {
+    const size = await handle.read(chunk, offset)
     signal?.throwIfAborted()
-    hash.update(piece.subarray(0, Math.min(size, sizeBytes - at)))
+    hash.update(chunk.subarray(0, Math.min(size, sizeBytes - offset)))
   }
   return hash.digest()
 }
@@ -58,16 +58,16 @@ export async function digestProblem(
   { files }: { files: Files },
 ): Promise<string | undefined> {
   await using handle = await files.open(file, 'read').catch((error) => {
-    throw new SnapshotError(systemReason('open', file, error), { cause: error })
+    throw new SnapshotError(formatSystemError('open', file, error), { cause: error })
   })
   if (!hasDigest(await handle.size())) return undefined
   const { stored, computed } = await readDigest(handle)
   if (stored === undefined || stored.equals(computed)) return undefined
-  return digestMismatch(stored, computed)
+  return digestMismatchMessage(stored, computed)
 }
 
 /** Follows a stream whose last 32 bytes are the digest of all others. */
-export class RunningDigest {
+export class StreamingDigest {
   readonly #hash = createHash('sha256')
   /** The last bytes seen, at most 32, which may be the digest. */
   #tail: Buffer = Buffer.alloc(0)
@@ -82,9 +82,9 @@ export class RunningDigest {
       return
     }
     const joined = Buffer.concat([this.#tail, data])
-    const content = Math.max(0, joined.length - digestSize)
-    this.#hash.update(joined.subarray(0, content))
-    this.#tail = joined.subarray(content)
+    const contentBytes = Math.max(0, joined.length - digestSize)
+    this.#hash.update(joined.subarray(0, contentBytes))
+    this.#tail = joined.subarray(contentBytes)
   }
 
   /** To be called once, at the end of the stream. */
@@ -95,5 +95,5 @@ export class RunningDigest {
 }
 
 /** `expected sha256 [99 202 …], got [122 192 …]`, as etcd's tools print it. */
-export const digestMismatch = (stored: Uint8Array, computed: Uint8Array): string =>
+export const digestMismatchMessage = (stored: Uint8Array, computed: Uint8Array): string =>
   `expected sha256 [${[...stored].join(' ')}], got [${[...computed].join(' ')}]`

@@ -5,29 +5,29 @@
 import type { Files } from '../../platform/files.js'
 import { silentLog } from '../../platform/log.js'
 import { type Entry, EntryType } from '../../protocol/etcd/gen/raft.js'
-import { collect } from '../../storage/apply/restore.js'
+import { decodeBucket } from '../../storage/apply/restore.js'
 import type { Database } from '../../storage/bbolt/reader.js'
 import { CorruptionError } from '../../storage/errors.js'
 import * as schema from '../../storage/schema.js'
 import { decodeV2Request } from '../../storage/v2-request.js'
-import { readLog, walSnapshots } from '../../storage/wal/reader.js'
-import { type AgreedMember, agreedMembers, membersAt } from './agreed-members.js'
-import { openSnapshot } from './history.js'
-import { stoppedDatabase } from './member-records.js'
+import { readWal, readWalSnapshots } from '../../storage/wal/reader.js'
+import { openSnapshot } from './key-bucket.js'
+import { findStoppedDatabase } from './member-records.js'
 import type { Progress } from './progress.js'
 import { type SnapshotReport, verifySnapshot } from './verify.js'
+import { applyConfChanges, membersAtSnapshot, type WalMember } from './wal-members.js'
 
-export interface Examined {
+export interface Examination {
   /** The snapshot, or the database of the member. */
   readonly file: string
   readonly report: SnapshotReport
   /** Undefined: the database is too damaged to tell. */
-  readonly database: DatabaseFacts | undefined
+  readonly database: DatabaseInfo | undefined
   /** Undefined for a snapshot, which has no log. */
-  readonly log: LogFacts | { readonly problem: string } | undefined
+  readonly log: WalInfo | { readonly problem: string } | undefined
 }
 
-export interface DatabaseFacts {
+export interface DatabaseInfo {
   /** Last entry of the log that it has; 0 for a snapshot that was restored. */
   readonly index: number
   /** Such as 3.6.0; undefined up to etcd 3.5. */
@@ -37,30 +37,30 @@ export interface DatabaseFacts {
   readonly members: readonly schema.MemberRecord[]
 }
 
-export interface LogFacts {
+export interface WalInfo {
   readonly lastIndex: number
   readonly commit: number
   /** A write was cut short; a member cuts it off when it starts. */
   readonly isTorn: boolean
   /** By the log, as etcd up to 3.5 sees them; undefined where it does not tell. */
-  readonly members: ReadonlyMap<bigint, AgreedMember> | undefined
+  readonly members: ReadonlyMap<bigint, WalMember> | undefined
   /** Requests of the v2 API that a start reads again. */
-  readonly oldRequestCount: number
+  readonly v2RequestCount: number
 }
 
 /** Throws SnapshotError for what is not a file of etcd, and for a member that runs. */
 export async function examine(
   path: string,
   options: { files: Files; progress?: Progress },
-): Promise<Examined> {
+): Promise<Examination> {
   const { files } = options
   const isDirectory = (await files.stat(path))?.isDirectory === true
-  const file = isDirectory ? await stoppedDatabase(path, files) : path
+  const file = isDirectory ? await findStoppedDatabase(path, files) : path
   const report = await verifySnapshot(file, options)
-  const database = await unlessDamaged(() => databaseFacts(file, files))
+  const database = await unlessDamaged(() => readDatabaseInfo(file, files))
   if (!isDirectory) return { file, report, database, log: undefined }
   try {
-    return { file, report, database, log: await logFacts(path, database?.index, files) }
+    return { file, report, database, log: await readWalInfo(path, database?.index, files) }
   } catch (error) {
     if (!(error instanceof CorruptionError)) throw error
     return { file, report, database, log: { problem: error.message } }
@@ -76,39 +76,41 @@ async function unlessDamaged<T>(read: () => Promise<T>): Promise<T | undefined> 
   }
 }
 
-async function databaseFacts(file: string, files: Files): Promise<DatabaseFacts> {
+async function readDatabaseInfo(file: string, files: Files): Promise<DatabaseInfo> {
   await using database = await openSnapshot(file, { files })
   const index = await database.get('meta', schema.metaKey.consistentIndex)
   return {
     index: index === undefined ? 0 : (schema.decodeUint64(index) ?? 0),
     storageVersion: (await database.get('meta', schema.metaKey.storageVersion))?.toString(),
     clusterVersion: (await database.get('cluster', schema.clusterKey.clusterVersion))?.toString(),
-    members: await membersOf(database),
+    members: await readMembers(database),
   }
 }
 
-const membersOf = (database: Database): Promise<schema.MemberRecord[]> =>
-  collect(database, 'members', ({ value }) => schema.decodeMember(value.toString()))
+const readMembers = (database: Database): Promise<schema.MemberRecord[]> =>
+  decodeBucket(database, 'members', ({ value }) => schema.decodeMember(value.toString()))
 
-async function logFacts(dataDir: string, index = 0, files: Files): Promise<LogFacts> {
+async function readWalInfo(dataDir: string, consistentIndex = 0, files: Files): Promise<WalInfo> {
   const walDir = `${dataDir}/member/wal`
   const options = { files, log: silentLog }
-  const records = await walSnapshots(walDir, options)
+  const records = await readWalSnapshots(walDir, options)
   const newest = records.at(-1) ?? { index: 0, term: 0 }
-  const first = await membersAt(`${dataDir}/member/snap`, newest, files)
-  const { entries, hardState, lastIndex, end } = await readLog(walDir, newest, options)
+  const snapshotMembers = await membersAtSnapshot(`${dataDir}/member/snap`, newest, files)
+  const { entries, hardState, lastIndex, end } = await readWal(walDir, newest, options)
   return {
-    ...{ lastIndex, commit: hardState.commit, isTorn: end.torn !== undefined },
+    lastIndex,
+    commit: hardState.commit,
+    isTorn: end.torn !== undefined,
     // The database has not heard of later ones either.
     members:
-      first &&
-      agreedMembers(
-        first,
-        entries.filter(({ Index }) => Index <= index),
+      snapshotMembers &&
+      applyConfChanges(
+        snapshotMembers,
+        entries.filter(({ Index }) => Index <= consistentIndex),
       ),
-    oldRequestCount: entries.filter(isOld).length,
+    v2RequestCount: entries.filter(isV2Request).length,
   }
 }
 
-const isOld = ({ Type, Data }: Entry): boolean =>
+const isV2Request = ({ Type, Data }: Entry): boolean =>
   Type === EntryType.EntryNormal && Data !== undefined && decodeV2Request(Data) !== undefined

@@ -4,19 +4,19 @@
 import { Worker } from 'node:worker_threads'
 
 /** Stays in the cache of a processor between the reading and the hashing. */
-const pieceBytes = 256 * 1024
+const chunkBytes = 256 * 1024
 
 /** The other side. It stands here as text, because the command is one file without others. */
-const program = `
+const workerSource = `
 const { parentPort, workerData } = require('node:worker_threads')
 const { readSync } = require('node:fs')
-const { descriptor, sizeBytes, pieceBytes } = workerData
+const { descriptor, sizeBytes, bufferBytes } = workerData
 const hash = require('node:crypto').createHash('sha256')
-const piece = new Uint8Array(pieceBytes)
+const chunk = new Uint8Array(bufferBytes)
 for (let at = 0; at < sizeBytes; ) {
-  const size = readSync(descriptor, piece, 0, Math.min(pieceBytes, sizeBytes - at), at)
+  const size = readSync(descriptor, chunk, 0, Math.min(bufferBytes, sizeBytes - at), at)
   if (size === 0) break
-  hash.update(piece.subarray(0, size))
+  hash.update(chunk.subarray(0, size))
   at += size
 }
 parentPort.postMessage(hash.digest())
@@ -32,19 +32,21 @@ export async function hashOnThread(
   signal: AbortSignal | undefined,
 ): Promise<Buffer> {
   signal?.throwIfAborted()
-  const worker = new Worker(program, {
+  const worker = new Worker(workerSource, {
     eval: true,
-    workerData: { descriptor, sizeBytes, pieceBytes },
+    workerData: { descriptor, sizeBytes, bufferBytes: chunkBytes },
   })
-  const giveUp = new AbortController()
+  const listenerCleanup = new AbortController()
   try {
     return await new Promise<Buffer>((resolve, reject) => {
       worker.once('message', (digest: Uint8Array) => resolve(Buffer.from(digest)))
       worker.once('error', reject)
-      signal?.addEventListener('abort', () => reject(signal.reason), { signal: giveUp.signal })
+      signal?.addEventListener('abort', () => reject(signal.reason), {
+        signal: listenerCleanup.signal,
+      })
     })
   } finally {
-    giveUp.abort()
+    listenerCleanup.abort()
     await worker.terminate()
   }
 }

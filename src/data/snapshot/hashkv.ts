@@ -10,13 +10,13 @@ import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { crc32c } from '../../storage/crc32c.js'
 import type { RevisionKey } from '../../storage/schema.js'
 import {
-  compactedAt,
   firstRevision,
   keyAt,
   openSnapshot,
   type RecordBlock,
+  readCompactRevision,
   revisionAt,
-} from './history.js'
+} from './key-bucket.js'
 import { KeyTable } from './key-table.js'
 import type { Records } from './records.js'
 
@@ -34,18 +34,25 @@ export async function snapshotHashKv(
   options: { files: Files; revision?: number },
 ): Promise<SnapshotHashKv> {
   await using database = await openSnapshot(file, options)
-  const asked = options.revision ?? 0
-  const compactRevision = await compactedAt(database)
-  if (asked > 0 && asked < compactRevision) throw new EtcdError('compacted')
-  const range = { compactRevision, limit: asked > 0 ? asked : Number.POSITIVE_INFINITY }
+  const requestedRevision = options.revision ?? 0
+  const compactRevision = await readCompactRevision(database)
+  if (requestedRevision > 0 && requestedRevision < compactRevision) throw new EtcdError('compacted')
+  const range = {
+    compactRevision,
+    limit: requestedRevision > 0 ? requestedRevision : Number.POSITIVE_INFINITY,
+  }
   const records = { file: database.file, blocks: () => database.leaves('key') }
-  const { hash, lastRevision } = await hashOf(records, range)
+  const { hash, lastRevision } = await hashRecords(records, range)
   const current = Math.max(lastRevision, compactRevision)
-  if (asked > current) throw new EtcdError('futureRevision')
-  return { hash, hashRevision: asked > 0 ? asked : current, compactRevision }
+  if (requestedRevision > current) throw new EtcdError('futureRevision')
+  return {
+    hash,
+    hashRevision: requestedRevision > 0 ? requestedRevision : current,
+    compactRevision,
+  }
 }
 
-type Blocks = Pick<Records, 'file' | 'blocks'>
+type RecordBlocks = Pick<Records, 'file' | 'blocks'>
 
 interface HashRange {
   /** -1: nothing was compacted. */
@@ -55,61 +62,64 @@ interface HashRange {
 }
 
 /** The same of records wherever they are, as if they were compacted at that revision. */
-export async function hashOf(
-  records: Blocks,
+export async function hashRecords(
+  records: RecordBlocks,
   range: HashRange,
 ): Promise<{ hash: number; lastRevision: number }> {
-  const kept = await keptRecords(records, range)
+  const survivors = await findSurvivors(records, range)
   let hash = crc32c(Buffer.from('key'))
   let lastRevision = firstRevision
   let ordinal = 0
   for await (const leaf of records.blocks()) {
     // Neighbours in the page that both count are hashed as one piece.
     let [start, end] = [0, 0]
-    for (let at = 0; at < leaf.count; at++) {
+    for (let index = 0; index < leaf.count; index++) {
       ordinal++
-      const revision = revisionAt(records, leaf, at)
+      const revision = revisionAt(records, leaf, index)
       lastRevision = revision.main
-      if (!counts(leaf, at, revision)) continue
-      if (leaf.keyStart(at) !== end) {
+      if (!isHashed(leaf, index, revision)) continue
+      if (leaf.keyStart(index) !== end) {
         hash = crc32c(leaf.bytes.subarray(start, end), hash)
-        start = leaf.keyStart(at)
+        start = leaf.keyStart(index)
       }
-      end = leaf.valueEnd(at)
+      end = leaf.valueEnd(index)
     }
     hash = crc32c(leaf.bytes.subarray(start, end), hash)
   }
   return { hash, lastRevision }
 
-  function counts(leaf: RecordBlock, at: number, { main, tombstone }: RevisionKey): boolean {
+  function isHashed(leaf: RecordBlock, index: number, { main, tombstone }: RevisionKey): boolean {
     if (main > range.limit) return false
     if (main > range.compactRevision) return true
     if (tombstone) return false
-    const key = keyAt(records, leaf, at)
-    return kept.get(leaf.bytes, key.start, key.end) === ordinal
+    const key = keyAt(records, leaf, index)
+    return survivors.get(leaf.bytes, key.start, key.end) === ordinal
   }
 }
 
 /** What a compaction at the limit would keep; if nothing, what the one that was made kept. */
-async function keptRecords(records: Blocks, range: HashRange): Promise<KeyTable<Uint32Array>> {
+async function findSurvivors(
+  records: RecordBlocks,
+  range: HashRange,
+): Promise<KeyTable<Uint32Array>> {
   const { compactRevision } = range
-  const kept = await latestRecords(records, range)
-  if (compactRevision < 0 || kept.countNonZero() > 0) return kept
-  return latestRecords(records, { compactRevision, limit: compactRevision })
+  const survivors = await findLatestRecords(records, range)
+  if (compactRevision < 0 || survivors.countNonZero() > 0) return survivors
+  return findLatestRecords(records, { compactRevision, limit: compactRevision })
 }
 
 /** For each key, which record counted from 1 is its latest; 0 when that is a deletion. */
-async function latestRecords(records: Blocks, { compactRevision, limit }: HashRange) {
+async function findLatestRecords(records: RecordBlocks, { compactRevision, limit }: HashRange) {
   const latest = new KeyTable((length) => new Uint32Array(length))
   // Nothing is left out, so nobody will ask.
   if (compactRevision < 0) return latest
   let ordinal = 0
   for await (const leaf of records.blocks()) {
-    for (let at = 0; at < leaf.count; at++) {
+    for (let index = 0; index < leaf.count; index++) {
       ordinal++
-      const { main, tombstone } = revisionAt(records, leaf, at)
+      const { main, tombstone } = revisionAt(records, leaf, index)
       if (main > limit) return latest
-      const key = keyAt(records, leaf, at)
+      const key = keyAt(records, leaf, index)
       latest.set(leaf.bytes, key.start, key.end, tombstone ? 0 : ordinal)
     }
   }

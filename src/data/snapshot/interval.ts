@@ -7,13 +7,14 @@ export interface Interval {
   readonly end: Buffer | undefined
 }
 
-export const isInside = (bytes: Buffer, key: KeySpan, { from, end }: Interval): boolean =>
-  order(bytes, key, from) >= 0 && (end === undefined || order(bytes, key, end) < 0)
+export const isInInterval = (bytes: Buffer, key: KeySpan, { from, end }: Interval): boolean =>
+  compareToBound(bytes, key, from) >= 0 &&
+  (end === undefined || compareToBound(bytes, key, end) < 0)
 
 /** Below 0: the key comes before the bound. A call into native code takes longer than most keys. */
-function order(bytes: Buffer, { start, end }: KeySpan, bound: Buffer): number {
-  const common = Math.min(end - start, bound.length)
-  for (let at = 0; at < common; at++) {
+function compareToBound(bytes: Buffer, { start, end }: KeySpan, bound: Buffer): number {
+  const commonLength = Math.min(end - start, bound.length)
+  for (let at = 0; at < commonLength; at++) {
     const difference = (bytes[start + at] ?? 0) - (bound[at] ?? 0)
     if (difference !== 0) return difference
   }

@@ -6,26 +6,26 @@
 // The rest is the KeyValue without its value. The size is that of the whole record, below 0 for a
 // deletion; the place is where the record stands, and the sum is its CRC. Bit 31 of the size of
 // the value is set if the key has older records. Numbers are little-endian.
-import { Pair } from '../../protocol/etcd/pair.js'
+import { KeyValueView } from '../../protocol/etcd/key-value-view.js'
 import { readVarint, varintEnd } from '../../protocol/etcd/varint.js'
 import type { Interval } from './interval.js'
-import type { Placed } from './key-window.js'
+import type { KeyEntry } from './key-window.js'
 
-const headSize = 22
-const pastBit = 0x8000_0000
+const headerSize = 22
+const hasHistoryBit = 0x8000_0000
 
-export function encodeKeys(placed: readonly Placed[]): Buffer {
+export function encodeKeyBlock(entries: readonly KeyEntry[]): Buffer {
   const bytes = Buffer.allocUnsafeSlow(
-    placed.reduce((sum, { pair: { from, to } }) => sum + headSize + to - from, 0),
+    entries.reduce((sum, { pair: { from, to } }) => sum + headerSize + to - from, 0),
   )
   let at = 0
-  for (const { pair, place, size, isDeletion, pastBytes, sum } of placed) {
+  for (const { pair: kv, offset, size, isDeletion, pastBytes, crc } of entries) {
     bytes.writeInt32LE(isDeletion ? -size : size, at)
-    bytes.writeUInt32LE(pair.valueSize + (pastBytes > 0 ? pastBit : 0), at + 4)
-    bytes.writeUIntLE(place, at + 8, 6)
-    bytes.writeUInt32LE(sum, at + 14)
-    bytes.writeUInt32LE(pair.to - pair.from, at + 18)
-    at += headSize + pair.bytes.copy(bytes, at + headSize, pair.from, pair.to)
+    bytes.writeUInt32LE(kv.valueSize + (pastBytes > 0 ? hasHistoryBit : 0), at + 4)
+    bytes.writeUIntLE(offset, at + 8, 6)
+    bytes.writeUInt32LE(crc, at + 14)
+    bytes.writeUInt32LE(kv.to - kv.from, at + 18)
+    at += headerSize + kv.bytes.copy(bytes, at + headerSize, kv.from, kv.to)
   }
   return bytes
 }
@@ -38,45 +38,45 @@ export class KeyBlock {
   keyEnd = 0
   readonly #starts: readonly number[]
   /** Added to each place. */
-  readonly #base: number
-  #at = 0
-  #end = 0
+  readonly #baseOffset: number
+  #index = 0
+  #endIndex = 0
 
-  constructor(bytes: Buffer, base = 0, starts: readonly number[] = startsIn(bytes)) {
+  constructor(bytes: Buffer, baseOffset = 0, starts: readonly number[] = findEntryStarts(bytes)) {
     this.bytes = bytes
-    this.#base = base
+    this.#baseOffset = baseOffset
     this.#starts = starts
   }
 
   /** The same keys for somebody else, who may stand at another one. */
-  again(): KeyBlock {
-    return new KeyBlock(this.bytes, this.#base, this.#starts)
+  clone(): KeyBlock {
+    return new KeyBlock(this.bytes, this.#baseOffset, this.#starts)
   }
 
   /** Goes to the first key of the interval. False: there is none. */
-  enter({ from, end }: Interval): boolean {
-    this.#end = end === undefined ? this.#starts.length : this.#indexOf(end)
-    this.#at = this.#indexOf(from) - 1
+  seek({ from, end }: Interval): boolean {
+    this.#endIndex = end === undefined ? this.#starts.length : this.#indexOf(end)
+    this.#index = this.#indexOf(from) - 1
     return this.next()
   }
 
   /** Goes to the next key of the interval. False: there is none. */
   next(): boolean {
-    if (++this.#at >= this.#end) return false
-    this.#look(this.#at)
+    if (++this.#index >= this.#endIndex) return false
+    this.#loadKey(this.#index)
     return true
   }
 
-  get place(): number {
-    return this.#base + placeAt(this.bytes, this.#start)
+  get offset(): number {
+    return this.#baseOffset + recordOffsetAt(this.bytes, this.#start)
   }
 
   get isDeletion(): boolean {
     return this.bytes.readInt32LE(this.#start) < 0
   }
 
-  get hasPast(): boolean {
-    return this.bytes.readUInt32LE(this.#start + 4) >= pastBit
+  get hasHistory(): boolean {
+    return this.bytes.readUInt32LE(this.#start + 4) >= hasHistoryBit
   }
 
   /** Of the record. */
@@ -84,13 +84,13 @@ export class KeyBlock {
     return Math.abs(this.bytes.readInt32LE(this.#start))
   }
 
-  get sum(): number {
-    return sumAt(this.bytes, this.#start)
+  get crc(): number {
+    return crcAt(this.bytes, this.#start)
   }
 
   /** Of what copyTo() writes. */
   get entrySize(): number {
-    return headSize + this.bytes.readUInt32LE(this.#start + 18)
+    return headerSize + this.bytes.readUInt32LE(this.#start + 18)
   }
 
   /** Writes the key and what belongs to it, as an entry of another block. Returns its end. */
@@ -98,7 +98,7 @@ export class KeyBlock {
     const { bytes, entrySize } = this
     const start = this.#start
     for (let at = 0; at < entrySize; at++) target[to + at] = bytes[start + at] as number
-    if (this.#base > 0) target.writeUIntLE(this.place, to + 8, 6)
+    if (this.#baseOffset > 0) target.writeUIntLE(this.offset, to + 8, 6)
     return to + entrySize
   }
 
@@ -107,46 +107,46 @@ export class KeyBlock {
   }
 
   get lastKey(): Buffer {
-    this.#look(this.count - 1)
+    this.#loadKey(this.count - 1)
     return this.bytes.subarray(this.keyStart, this.keyEnd)
   }
 
-  placed(): Placed[] {
+  entries(): KeyEntry[] {
     const { bytes } = this
     return this.#starts.map((start) => {
       const size = bytes.readInt32LE(start)
-      const [from, to] = [start + headSize, endAt(bytes, start)]
-      const pair = new Pair(bytes, from, to, valueSizeAt(bytes, start))
-      const place = this.#base + placeAt(bytes, start)
-      const sum = sumAt(bytes, start)
-      return { pair, place, size: Math.abs(size), isDeletion: size < 0, pastBytes: 0, sum }
+      const [from, to] = [start + headerSize, entryEndAt(bytes, start)]
+      const kv = new KeyValueView(bytes, from, to, valueSizeAt(bytes, start))
+      const offset = this.#baseOffset + recordOffsetAt(bytes, start)
+      const crc = crcAt(bytes, start)
+      return { pair: kv, offset, size: Math.abs(size), isDeletion: size < 0, pastBytes: 0, crc }
     })
   }
 
   /** Those that are wanted. The others share one object, which becomes the next pair. */
-  pairs(isWanted: (pair: Pair) => boolean = () => true): Pair[] {
+  pairs(isWanted: (kv: KeyValueView) => boolean = () => true): KeyValueView[] {
     const { bytes } = this
-    const pairs: Pair[] = []
-    let pair: Pair | undefined
+    const kvs: KeyValueView[] = []
+    let kv: KeyValueView | undefined
     for (const start of this.#starts) {
-      const [from, to] = [start + headSize, endAt(bytes, start)]
-      if (pair === undefined) pair = new Pair(bytes, from, to)
-      else pair.move(from, to)
-      pair.valueSize = valueSizeAt(bytes, start)
-      if (!isWanted(pair)) continue
-      pairs.push(pair)
-      pair = undefined
+      const [from, to] = [start + headerSize, entryEndAt(bytes, start)]
+      if (kv === undefined) kv = new KeyValueView(bytes, from, to)
+      else kv.move(from, to)
+      kv.valueSize = valueSizeAt(bytes, start)
+      if (!isWanted(kv)) continue
+      kvs.push(kv)
+      kv = undefined
     }
-    return pairs
+    return kvs
   }
 
   get #start(): number {
-    return this.#starts[this.#at] as number
+    return this.#starts[this.#index] as number
   }
 
-  #look(at: number): void {
+  #loadKey(at: number): void {
     const { bytes } = this
-    const sizeFrom = (this.#starts[at] as number) + headSize + 1
+    const sizeFrom = (this.#starts[at] as number) + headerSize + 1
     const size = bytes[sizeFrom] as number
     const isShort = size < 0x80
     this.keyStart = isShort ? sizeFrom + 1 : varintEnd(bytes, sizeFrom, bytes.length)
@@ -158,7 +158,7 @@ export class KeyBlock {
     let [low, high] = [0, this.count]
     while (low < high) {
       const middle = (low + high) >>> 1
-      this.#look(middle)
+      this.#loadKey(middle)
       if (this.bytes.compare(key, 0, key.length, this.keyStart, this.keyEnd) < 0) low = middle + 1
       else high = middle
     }
@@ -166,18 +166,18 @@ export class KeyBlock {
   }
 }
 
-const placeAt = (bytes: Buffer, start: number): number => bytes.readUIntLE(start + 8, 6)
+const recordOffsetAt = (bytes: Buffer, start: number): number => bytes.readUIntLE(start + 8, 6)
 
-const sumAt = (bytes: Buffer, start: number): number => bytes.readUInt32LE(start + 14)
+const crcAt = (bytes: Buffer, start: number): number => bytes.readUInt32LE(start + 14)
 
 const valueSizeAt = (bytes: Buffer, start: number): number =>
-  bytes.readUInt32LE(start + 4) & ~pastBit
+  bytes.readUInt32LE(start + 4) & ~hasHistoryBit
 
-const endAt = (bytes: Buffer, start: number): number =>
-  start + headSize + bytes.readUInt32LE(start + 18)
+const entryEndAt = (bytes: Buffer, start: number): number =>
+  start + headerSize + bytes.readUInt32LE(start + 18)
 
-function startsIn(bytes: Buffer): number[] {
+function findEntryStarts(bytes: Buffer): number[] {
   const starts: number[] = []
-  for (let at = 0; at < bytes.length; at = endAt(bytes, at)) starts.push(at)
+  for (let at = 0; at < bytes.length; at = entryEndAt(bytes, at)) starts.push(at)
   return starts
 }

@@ -2,19 +2,19 @@
 // values. Keys are sorted in a window (key-window.ts), which answers until a key behind it is asked
 // for; values are read from the file a few megabytes at a time. Of a backup, most keys are in order
 // already (newest.ts), and the window has only the newest ones.
-import { Pair } from '../../protocol/etcd/pair.js'
+import { KeyValueView } from '../../protocol/etcd/key-value-view.js'
 import { crc32c } from '../../storage/crc32c.js'
 import { decodeRevision } from '../../storage/schema.js'
-import { type RecordBlock, unreadable } from './history.js'
 import type { Interval } from './interval.js'
-import { encodeKeys, KeyBlock } from './key-block.js'
-import { KeyWindow, type Placed, type WindowOptions } from './key-window.js'
-import { BrokenListError, newestOf } from './newest.js'
-import { userKey } from './record.js'
+import { encodeKeyBlock, KeyBlock } from './key-block.js'
+import { type RecordBlock, undecodableRecordError } from './key-bucket.js'
+import { type KeyEntry, KeyWindow, type WindowOptions } from './key-window.js'
+import { BrokenListError, mergeKeyLists } from './merge-key-lists.js'
+import { findUserKey } from './record.js'
 import { checkRecord, type Records, type SortedRecords } from './records.js'
 
 /** A million keys of a usual length, and their records. */
-const optionsDefault: WindowOptions = { bytesMax: 80 * 1024 * 1024, recordsMax: 1_250_000 }
+const defaultWindowOptions: WindowOptions = { bytesMax: 80 * 1024 * 1024, recordsMax: 1_250_000 }
 
 /** Revision, key and record heads in the file. */
 const recordBytesMin = 40
@@ -25,10 +25,10 @@ const batchBytes = 2 * 1024 * 1024
 /** Bytes between two records that are read along rather than asked around. */
 const gapBytesMax = 16 * 1024
 
-const everything: Interval = { from: Buffer.alloc(0), end: undefined }
+const allKeys: Interval = { from: Buffer.alloc(0), end: undefined }
 
 /** What a key takes, in bytes. Of a key whose past is not known, its Pair says as much. */
-export interface Usage {
+export interface KeyUsage {
   readonly key: Buffer
   /** Of key and value. */
   readonly sizeBytes: number
@@ -38,10 +38,10 @@ export interface Usage {
   readonly pastBytes?: number
 }
 
-interface PairOptions {
+interface KeyReadOptions {
   withValues: boolean
   /** As in ReadOptions of a source. */
-  isWanted?: ((pair: Pair) => boolean) | undefined
+  isWanted?: ((kv: KeyValueView) => boolean) | undefined
 }
 
 export class KeyReader {
@@ -49,11 +49,11 @@ export class KeyReader {
   readonly #revision: number
   readonly #options: WindowOptions
   #window: KeyWindow | undefined
-  #hasGot = false
+  #hasLookedUp = false
   /** Asked for once; undefined: all keys are sorted here. */
   #sorted: Promise<SortedRecords | undefined> | undefined
 
-  constructor(records: Records, revision: number, options: WindowOptions = optionsDefault) {
+  constructor(records: Records, revision: number, options: WindowOptions = defaultWindowOptions) {
     this.#records = records
     this.#revision = revision
     this.#options = options
@@ -61,30 +61,31 @@ export class KeyReader {
 
   async *pairs(
     interval: Interval,
-    { withValues, isWanted }: PairOptions,
-  ): AsyncGenerator<readonly Pair[], void, undefined> {
-    for await (const found of this.#found(interval)) {
+    { withValues, isWanted }: KeyReadOptions,
+  ): AsyncGenerator<readonly KeyValueView[], void, undefined> {
+    for await (const keys of this.#liveKeys(interval)) {
       if (withValues) {
-        const batch = found instanceof KeyBlock ? found.placed() : found
-        for (const part of portions(batch)) yield wanted(await this.#whole(part), isWanted)
-      } else if (found instanceof KeyBlock) yield found.pairs(isWanted)
+        const batch = keys instanceof KeyBlock ? keys.entries() : keys
+        for (const part of splitBySize(batch))
+          yield applyFilter(await this.#readValues(part), isWanted)
+      } else if (keys instanceof KeyBlock) yield keys.pairs(isWanted)
       else
-        yield wanted(
-          found.map(({ pair }) => pair),
+        yield applyFilter(
+          keys.map(({ pair: kv }) => kv),
           isWanted,
         )
     }
   }
 
   /** The keys that there are, from the lists that are in order, or from windows. */
-  async *#found({ from, end }: Interval): AsyncGenerator<KeyBlock | readonly Placed[]> {
+  async *#liveKeys({ from, end }: Interval): AsyncGenerator<KeyBlock | readonly KeyEntry[]> {
     const sorted = await this.#sortedRecords()
     let next = from
     if (sorted !== undefined) {
-      const own = (interval: Interval) => this.#blocks(interval)
+      const windowList = (interval: Interval) => this.#blocks(interval)
       try {
-        for await (const block of newestOf([...sorted.lists, own], { from, end })) {
-          next = behind(block.lastKey)
+        for await (const block of mergeKeyLists([...sorted.lists, windowList], { from, end })) {
+          next = keyAfter(block.lastKey)
           yield block
         }
         return
@@ -99,7 +100,7 @@ export class KeyReader {
   }
 
   /** Of the windows; never an empty one. */
-  async *#batches(interval: Interval): AsyncGenerator<readonly Placed[], void, undefined> {
+  async *#batches(interval: Interval): AsyncGenerator<readonly KeyEntry[], void, undefined> {
     for await (const { window, first, last } of this.#windows(interval)) {
       for (let at = first; at < last; at += batchMax) {
         const batch = window.slice(at, Math.min(at + batchMax, last))
@@ -110,7 +111,7 @@ export class KeyReader {
   }
 
   async *#blocks(interval: Interval): AsyncGenerator<KeyBlock, void, undefined> {
-    for await (const batch of this.#batches(interval)) yield new KeyBlock(encodeKeys(batch))
+    for await (const batch of this.#batches(interval)) yield new KeyBlock(encodeKeyBlock(batch))
   }
 
   /** Of the newest revision only. */
@@ -122,12 +123,12 @@ export class KeyReader {
   }
 
   /** What stands in the file of each key, of deleted ones, too. */
-  async *usage(interval: Interval): AsyncGenerator<readonly Usage[], void, undefined> {
+  async *usage(interval: Interval): AsyncGenerator<readonly KeyUsage[], void, undefined> {
     const options = { ...this.#options, keepsDeleted: true }
     const reader = new KeyReader(this.#records, this.#revision, options)
     for await (const { window, first, last } of reader.#windows(interval)) {
       for (let at = first; at < last; at += batchMax) {
-        yield window.slice(at, Math.min(at + batchMax, last)).map(usageOf)
+        yield window.slice(at, Math.min(at + batchMax, last)).map(toUsage)
       }
     }
   }
@@ -135,8 +136,8 @@ export class KeyReader {
   async count(interval: Interval): Promise<number> {
     let count = 0
     if ((await this.#sortedRecords()) !== undefined) {
-      for await (const found of this.#found(interval)) {
-        count += found instanceof KeyBlock ? found.count : found.length
+      for await (const keys of this.#liveKeys(interval)) {
+        count += keys instanceof KeyBlock ? keys.count : keys.length
       }
       return count
     }
@@ -147,12 +148,12 @@ export class KeyReader {
   }
 
   /** With its value. */
-  async get(key: Buffer): Promise<Pair | undefined> {
+  async get(key: Buffer): Promise<KeyValueView | undefined> {
     // Whoever asks for a second key will ask for more, and one reading is enough for all.
-    if (this.#hasGot) await this.#windowAt(key, undefined)
-    this.#hasGot = true
-    const interval = { from: key, end: behind(key) }
-    for await (const [pair] of this.pairs(interval, { withValues: true })) return pair
+    if (this.#hasLookedUp) await this.#windowAt(key, undefined)
+    this.#hasLookedUp = true
+    const interval = { from: key, end: keyAfter(key) }
+    for await (const [kv] of this.pairs(interval, { withValues: true })) return kv
     return undefined
   }
 
@@ -169,52 +170,52 @@ export class KeyReader {
   }
 
   async #windowAt(from: Buffer, end: Buffer | undefined): Promise<KeyWindow> {
-    if (this.#window?.holds(from)) return this.#window
+    if (this.#window?.contains(from)) return this.#window
     // Its memory is free before the next one takes as much.
     this.#window = undefined
     const sorted = await this.#sortedRecords()
     // What is left is little, and the next question may be about another key.
-    let window = await this.#filled(sorted === undefined ? { from, end } : everything, sorted)
-    if (!window.holds(from)) window = await this.#filled({ from, end }, sorted)
+    let window = await this.#loadWindow(sorted === undefined ? { from, end } : allKeys, sorted)
+    if (!window.contains(from)) window = await this.#loadWindow({ from, end }, sorted)
     this.#window = window
     return window
   }
 
-  async #filled(interval: Interval, sorted: SortedRecords | undefined): Promise<KeyWindow> {
+  async #loadWindow(interval: Interval, sorted: SortedRecords | undefined): Promise<KeyWindow> {
     const records = this.#records
     // A deletion counts for what is in order already, too.
     const options = sorted === undefined ? this.#options : { ...this.#options, keepsDeleted: true }
-    const window = new KeyWindow(interval, fitting(options, records))
+    const window = new KeyWindow(interval, limitToFileSize(options, records))
     for await (const block of sorted?.rest() ?? records.blocks()) {
-      if (!addBlock(window, block, { records, revision: this.#revision })) break
+      if (!addBlockToWindow(window, block, { records, revision: this.#revision })) break
     }
     return window
   }
 
   /** The same pairs with their values, in the same order. */
-  async #whole(placed: readonly Placed[]): Promise<Pair[]> {
+  async #readValues(entries: readonly KeyEntry[]): Promise<KeyValueView[]> {
     const sorted = await this.#sortedRecords()
-    const pairs = new Map<Placed, Pair>()
-    const byPlace = [...placed].sort((a, b) => a.place - b.place)
-    for (let first = 0; first < byPlace.length; ) {
+    const kvs = new Map<KeyEntry, KeyValueView>()
+    const byOffset = [...entries].sort((a, b) => a.offset - b.offset)
+    for (let first = 0; first < byOffset.length; ) {
       let last = first
-      while (isNear(byPlace[last], byPlace[last + 1])) last++
-      const run = byPlace.slice(first, last + 1)
-      const start = run[0]?.place ?? 0
-      const end = endOf(run.at(-1))
+      while (isNear(byOffset[last], byOffset[last + 1])) last++
+      const run = byOffset.slice(first, last + 1)
+      const start = run[0]?.offset ?? 0
+      const end = recordEnd(run.at(-1))
       const bytes = await this.#records.read(start, end - start)
-      for (const one of run) {
-        const from = one.place - start
-        checkRecord(bytes.subarray(from, from + one.size), one, sorted)
-        pairs.set(one, new Pair(bytes, from, from + one.size))
+      for (const entry of run) {
+        const from = entry.offset - start
+        checkRecord(bytes.subarray(from, from + entry.size), entry, sorted)
+        kvs.set(entry, new KeyValueView(bytes, from, from + entry.size))
       }
       first = last + 1
     }
-    return placed.flatMap((one) => pairs.get(one) ?? [])
+    return entries.flatMap((entry) => kvs.get(entry) ?? [])
   }
 }
 
-interface AddOptions {
+interface AddBlockOptions {
   records: Pick<Records, 'file'>
   /** The last one that is wanted. */
   revision: number
@@ -222,10 +223,10 @@ interface AddOptions {
 }
 
 /** False: the block has later revisions than the one that is wanted. */
-export function addBlock(
+export function addBlockToWindow(
   window: KeyWindow,
   block: RecordBlock,
-  { records, revision: last, withSums = false }: AddOptions,
+  { records, revision: last, withSums = false }: AddBlockOptions,
 ): boolean {
   const { bytes } = block
   for (let at = 0; at < block.count; at++) {
@@ -233,58 +234,62 @@ export function addBlock(
     const start = block.valueStart(at)
     const end = block.valueEnd(at)
     const revision = decodeRevision(bytes, keyStart, start)
-    const key = userKey(bytes, start, end)
-    if (revision === undefined || key === undefined) throw unreadable(records, block, at)
+    const key = findUserKey(bytes, start, end)
+    if (revision === undefined || key === undefined)
+      throw undecodableRecordError(records, block, at)
     if (revision.main > last) return false
     // The marker of a raised revision has no bytes and is no key.
     if (start === end) continue
-    const place = block.offset(at) + start - keyStart
-    const sum = withSums ? crc32c(bytes.subarray(start, end)) : 0
+    const offset = block.offset(at) + start - keyStart
+    const crc = withSums ? crc32c(bytes.subarray(start, end)) : 0
     try {
-      window.add({ bytes, start, end, place, isDeletion: revision.tombstone, sum }, key)
+      window.add({ bytes, start, end, offset, isDeletion: revision.tombstone, crc }, key)
     } catch (error) {
-      if (error instanceof RangeError) throw unreadable(records, block, at)
+      if (error instanceof RangeError) throw undecodableRecordError(records, block, at)
       throw error
     }
   }
   return true
 }
 
-const wanted = (pairs: readonly Pair[], isWanted?: (pair: Pair) => boolean): readonly Pair[] =>
-  isWanted === undefined ? pairs : pairs.filter(isWanted)
+const applyFilter = (
+  kvs: readonly KeyValueView[],
+  isWanted?: (kv: KeyValueView) => boolean,
+): readonly KeyValueView[] => (isWanted === undefined ? kvs : kvs.filter(isWanted))
 
-const behind = (key: Buffer): Buffer => Buffer.concat([key, Buffer.of(0)])
+const keyAfter = (key: Buffer): Buffer => Buffer.concat([key, Buffer.of(0)])
 
 /** A small file has no more than it can hold. */
-const fitting = (options: WindowOptions, { sizeBytes }: Records): WindowOptions => ({
+const limitToFileSize = (options: WindowOptions, { sizeBytes }: Records): WindowOptions => ({
   ...options,
   bytesMax: Math.min(options.bytesMax, sizeBytes),
   recordsMax: Math.min(options.recordsMax, Math.ceil(sizeBytes / recordBytesMin)),
 })
 
-const usageOf = ({ pair, size, isDeletion, pastBytes }: Placed): Usage => ({
-  key: pair.key,
-  sizeBytes: isDeletion ? 0 : pair.sizeBytes,
+const toUsage = ({ pair: kv, size, isDeletion, pastBytes }: KeyEntry): KeyUsage => ({
+  key: kv.key,
+  sizeBytes: isDeletion ? 0 : kv.sizeBytes,
   isDeleted: isDeletion,
   pastBytes: isDeletion ? pastBytes + size : pastBytes,
 })
 
-const endOf = (one: Placed | undefined): number => (one === undefined ? 0 : one.place + one.size)
+const recordEnd = (entry: KeyEntry | undefined): number =>
+  entry === undefined ? 0 : entry.offset + entry.size
 
-const isNear = (one: Placed | undefined, next: Placed | undefined): boolean =>
-  next !== undefined && next.place - endOf(one) <= gapBytesMax
+const isNear = (entry: KeyEntry | undefined, next: KeyEntry | undefined): boolean =>
+  next !== undefined && next.offset - recordEnd(entry) <= gapBytesMax
 
 /** Parts whose values fit into memory together. */
-function* portions(batch: readonly Placed[]): Generator<readonly Placed[], void, undefined> {
+function* splitBySize(batch: readonly KeyEntry[]): Generator<readonly KeyEntry[], void, undefined> {
   let from = 0
   let size = 0
-  for (const [at, one] of batch.entries()) {
-    if (at > from && size + one.size > batchBytes) {
+  for (const [at, entry] of batch.entries()) {
+    if (at > from && size + entry.size > batchBytes) {
       yield batch.slice(from, at)
       from = at
       size = 0
     }
-    size += one.size
+    size += entry.size
   }
   yield batch.slice(from)
 }

@@ -6,52 +6,52 @@ import assert from 'node:assert'
 
 const slotsMin = 1024
 const loadMax = 0.7
-const growth = 1.5
+const growthFactor = 1.5
 /** Below some 10 MB a table grows faster: each time all keys are moved. */
-const smallSlots = 1024 * 1024
-const smallGrowth = 4
+const smallTableSlots = 1024 * 1024
+const smallGrowthFactor = 4
 
 export class KeyTable<T extends Uint8Array | Uint32Array> {
-  readonly #make: (length: number) => T
-  #numbers: T
+  readonly #allocate: (length: number) => T
+  #values: T
   /** Two halves of the hash, side by side; both 0: an empty slot. */
   #hashes = new Uint32Array(2 * slotsMin)
-  #slots = slotsMin
+  #slotCount = slotsMin
   #count = 0
   readonly #hash = new KeyHash()
 
   /** `make` says how large the numbers can be. */
-  constructor(make: (length: number) => T) {
-    this.#make = make
-    this.#numbers = make(slotsMin)
+  constructor(allocate: (length: number) => T) {
+    this.#allocate = allocate
+    this.#values = allocate(slotsMin)
   }
 
   /** Sets the number of the key that stands in `bytes` from `start` to `end`. */
-  set(bytes: Uint8Array, start: number, end: number, number: number): void {
-    if (this.#count >= this.#slots * loadMax) this.#grow()
-    this.#hash.take(bytes, start, end)
-    const slot = this.#find()
-    if (this.#isEmpty(slot)) this.#fill(slot, number)
-    else this.#numbers[slot] = number
+  set(bytes: Uint8Array, start: number, end: number, value: number): void {
+    if (this.#count >= this.#slotCount * loadMax) this.#grow()
+    this.#hash.compute(bytes, start, end)
+    const slot = this.#findSlot()
+    if (this.#isEmpty(slot)) this.#fill(slot, value)
+    else this.#values[slot] = value
   }
 
   get(bytes: Uint8Array, start: number, end: number): number | undefined {
-    this.#hash.take(bytes, start, end)
-    const slot = this.#find()
-    return this.#isEmpty(slot) ? undefined : this.#numbers[slot]
+    this.#hash.compute(bytes, start, end)
+    const slot = this.#findSlot()
+    return this.#isEmpty(slot) ? undefined : this.#values[slot]
   }
 
   /** How many keys have a number other than 0. */
   countNonZero(): number {
     let count = 0
-    for (const number of this.#numbers) if (number !== 0) count++
+    for (const value of this.#values) if (value !== 0) count++
     return count
   }
 
-  #fill(slot: number, number: number): void {
+  #fill(slot: number, value: number): void {
     this.#hashes[2 * slot] = this.#hash.high
     this.#hashes[2 * slot + 1] = this.#hash.low
-    this.#numbers[slot] = number
+    this.#values[slot] = value
     this.#count++
   }
 
@@ -60,34 +60,36 @@ export class KeyTable<T extends Uint8Array | Uint32Array> {
   }
 
   /** The slot of the current hash, or the empty one where it belongs. */
-  #find(): number {
-    const [hashes, slots] = [this.#hashes, this.#slots]
+  #findSlot(): number {
+    const [hashes, slotCount] = [this.#hashes, this.#slotCount]
     const { high, low } = this.#hash
-    let slot = Math.floor((high / 2 ** 32) * slots)
+    let slot = Math.floor((high / 2 ** 32) * slotCount)
     for (;;) {
       const foundHigh = hashes[2 * slot]
       const foundLow = hashes[2 * slot + 1]
       if (foundHigh === high && foundLow === low) return slot
       if (foundHigh === 0 && foundLow === 0) return slot
-      slot = slot + 1 === slots ? 0 : slot + 1
+      slot = slot + 1 === slotCount ? 0 : slot + 1
     }
   }
 
   #grow(): void {
-    const [hashes, numbers, slots] = [this.#hashes, this.#numbers, this.#slots]
-    this.#slots = Math.ceil(slots * (slots < smallSlots ? smallGrowth : growth))
-    this.#hashes = new Uint32Array(2 * this.#slots)
-    this.#numbers = this.#make(this.#slots)
-    for (let slot = 0; slot < slots; slot++) {
+    const [hashes, values, slotCount] = [this.#hashes, this.#values, this.#slotCount]
+    this.#slotCount = Math.ceil(
+      slotCount * (slotCount < smallTableSlots ? smallGrowthFactor : growthFactor),
+    )
+    this.#hashes = new Uint32Array(2 * this.#slotCount)
+    this.#values = this.#allocate(this.#slotCount)
+    for (let slot = 0; slot < slotCount; slot++) {
       const [high = 0, low = 0] = [hashes[2 * slot], hashes[2 * slot + 1]]
       if (high === 0 && low === 0) continue
       this.#hash.high = high
       this.#hash.low = low
-      const moved = this.#find()
-      assert(moved < this.#slots)
-      this.#hashes[2 * moved] = high
-      this.#hashes[2 * moved + 1] = low
-      this.#numbers[moved] = numbers[slot] ?? 0
+      const newSlot = this.#findSlot()
+      assert(newSlot < this.#slotCount)
+      this.#hashes[2 * newSlot] = high
+      this.#hashes[2 * newSlot + 1] = low
+      this.#values[newSlot] = values[slot] ?? 0
     }
   }
 }
@@ -98,7 +100,7 @@ export class KeyHash {
   low = 0
 
   /** Two multiplicative hashes over the bytes, mixed with each other at the end. */
-  take(bytes: Uint8Array, start: number, end: number): void {
+  compute(bytes: Uint8Array, start: number, end: number): void {
     let high = 0x2f0b4c47 ^ (end - start)
     let low = 0x6b8b4567
     for (let at = start; at < end; at++) {
@@ -108,15 +110,15 @@ export class KeyHash {
       high ^= high >>> 15
       low ^= low >>> 13
     }
-    const mixedHigh = mixed(high ^ Math.imul(low, 0xc2b2ae3d))
-    const mixedLow = mixed(low ^ Math.imul(high, 0x27d4eb2f))
+    const mixedHigh = avalanche(high ^ Math.imul(low, 0xc2b2ae3d))
+    const mixedLow = avalanche(low ^ Math.imul(high, 0x27d4eb2f))
     this.high = mixedHigh
     this.low = mixedHigh === 0 && mixedLow === 0 ? 1 : mixedLow
   }
 }
 
 /** Spreads every input bit over all output bits. */
-function mixed(value: number): number {
+function avalanche(value: number): number {
   let bits = value
   bits = Math.imul(bits ^ (bits >>> 16), 0x85ebca6b)
   bits = Math.imul(bits ^ (bits >>> 13), 0xc2b2ae35)

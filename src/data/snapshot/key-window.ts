@@ -15,12 +15,12 @@
 // one after the other are neighbours in memory, too. A deletion names none, so it gets a place of
 // its own, as does the put that makes the key again. Sorted, they are side by side, and the last
 // one counts.
-import { Pair } from '../../protocol/etcd/pair.js'
+import { KeyValueView } from '../../protocol/etcd/key-value-view.js'
 import { readVarint, varintSize, writeVarint } from '../../protocol/etcd/varint.js'
-import { type FieldSpan, fieldAt, pairTag } from '../../protocol/etcd/wire.js'
-import { type Interval, isInside } from './interval.js'
+import { type FieldSpan, keyValueTag, locateField } from '../../protocol/etcd/wire.js'
+import { type Interval, isInInterval } from './interval.js'
+import { LazySortedKeys } from './lazy-key-sort.js'
 import type { KeySpan } from './record.js'
-import { SortedKeys } from './sort-by-bytes.js'
 
 export interface WindowOptions {
   /** Of all records without their values. */
@@ -35,22 +35,22 @@ interface RecordSpan {
   readonly bytes: Buffer
   readonly start: number
   readonly end: number
-  readonly place: number
+  readonly offset: number
   readonly isDeletion: boolean
   /** CRC of these bytes, if somebody wants to have it later; else 0. */
-  readonly sum: number
+  readonly crc: number
 }
 
 /** A pair without its value, and where its whole record stands. */
-export interface Placed {
-  readonly pair: Pair
-  readonly place: number
+export interface KeyEntry {
+  readonly pair: KeyValueView
+  readonly offset: number
   readonly size: number
   readonly isDeletion: boolean
   /** Of all records of the key before this one. */
   readonly pastBytes: number
   /** CRC of the whole record; 0: unknown, for it was checked already. */
-  readonly sum: number
+  readonly crc: number
 }
 
 /** Of the slots in use; above it, empty ones are far from each other. */
@@ -68,14 +68,14 @@ export class KeyWindow implements Interval {
   readonly #valueSizes: Uint32Array
   /** Of the whole record; below 0 for a deletion, 0 where a later one has the key. */
   readonly #sizes: Int32Array
-  readonly #places: Float64Array
+  readonly #offsets: Float64Array
   readonly #pastBytes: Float64Array
-  readonly #sums: Uint32Array
+  readonly #crcs: Uint32Array
   readonly #keepsDeleted: boolean
   #count = 0
   /** Where the last put of each key is, counted from 1; 0: an empty slot. */
   readonly #slots: Uint32Array
-  #sorted: SortedKeys | undefined
+  #sorted: LazySortedKeys | undefined
 
   constructor({ from, end }: Interval, options: WindowOptions) {
     const { bytesMax, recordsMax, keepsDeleted = false } = options
@@ -87,66 +87,78 @@ export class KeyWindow implements Interval {
     this.#keyEnds = new Uint32Array(recordsMax)
     this.#valueSizes = new Uint32Array(recordsMax)
     this.#sizes = new Int32Array(recordsMax)
-    this.#places = new Float64Array(recordsMax)
+    this.#offsets = new Float64Array(recordsMax)
     this.#pastBytes = new Float64Array(keepsDeleted ? recordsMax : 0)
-    this.#sums = new Uint32Array(keepsDeleted ? recordsMax : 0)
+    this.#crcs = new Uint32Array(keepsDeleted ? recordsMax : 0)
     this.#keepsDeleted = keepsDeleted
     this.#slots = new Uint32Array(2 ** Math.ceil(Math.log2(recordsMax / slotLoadMax + 1)))
   }
 
   /** Whether this window, once it has all records, tells which keys come from this one on. */
-  holds(key: Buffer): boolean {
-    const isBehind = this.end !== undefined && Buffer.compare(key, this.end) >= 0
-    return Buffer.compare(key, this.from) >= 0 && !isBehind
+  contains(key: Buffer): boolean {
+    const isPastEnd = this.end !== undefined && Buffer.compare(key, this.end) >= 0
+    return Buffer.compare(key, this.from) >= 0 && !isPastEnd
   }
 
   /** Takes a record, if its key lies in the window. All come before anything is asked. */
-  add({ bytes, start, end, place, isDeletion, sum }: RecordSpan, key: KeySpan): void {
-    if (!isInside(bytes, key, this)) return
-    look(bytes, key, end)
-    const size = key.end - key.start + seen.restSize
-    const endBefore = this.end
-    while (this.#count === this.#sizes.length || this.#used + size > this.#slab.length) {
+  add({ bytes, start, end, offset, isDeletion, crc }: RecordSpan, key: KeySpan): void {
+    if (!isInInterval(bytes, key, this)) return
+    parseRecord(bytes, key, end)
+    const size = key.end - key.start + parsed.restSize
+    const previousEnd = this.end
+    while (this.#count === this.#sizes.length || this.#usedBytes + size > this.#slab.length) {
       if (this.#count < 2) throw new RangeError(`a key of ${key.end - key.start} bytes is too long`)
       this.#shrink()
     }
-    if (this.end !== endBefore && !isInside(bytes, key, this)) return
-    const slot = isDeletion ? -1 : this.#slotOf(bytes)
+    if (this.end !== previousEnd && !isInInterval(bytes, key, this)) return
+    const slot = isDeletion ? -1 : this.#findSlot(bytes)
     let at = slot < 0 ? -1 : (this.#slots[slot] as number) - 1
-    if (at >= 0 && seen.restSize === this.#restSize(at)) {
-      if (this.#keepsDeleted) this.#pastBytes[at] = this.#allBytes(at)
+    if (at >= 0 && parsed.restSize === this.#restSize(at)) {
+      if (this.#keepsDeleted) this.#pastBytes[at] = this.#totalBytes(at)
     } else {
       at = this.#count++
-      this.#keyEnds[at] = copied(this.#slab, this.#starts[at] as number, bytes, key.start, key.end)
-      this.#starts[at + 1] = (this.#keyEnds[at] as number) + seen.restSize
+      this.#keyEnds[at] = copyBytes(
+        this.#slab,
+        this.#starts[at] as number,
+        bytes,
+        key.start,
+        key.end,
+      )
+      this.#starts[at + 1] = (this.#keyEnds[at] as number) + parsed.restSize
       if (this.#keepsDeleted) this.#pastBytes[at] = 0
       if (slot >= 0) this.#slots[slot] = at + 1
     }
-    const rest = copied(this.#slab, this.#keyEnds[at] as number, bytes, key.end, seen.valueFrom)
-    copied(this.#slab, rest, bytes, seen.valueTo, end)
-    this.#valueSizes[at] = seen.valueSize
+    const rest = copyBytes(
+      this.#slab,
+      this.#keyEnds[at] as number,
+      bytes,
+      key.end,
+      parsed.valueFrom,
+    )
+    copyBytes(this.#slab, rest, bytes, parsed.valueTo, end)
+    this.#valueSizes[at] = parsed.valueSize
     this.#sizes[at] = isDeletion ? start - end : end - start
-    this.#places[at] = place
-    if (this.#keepsDeleted) this.#sums[at] = sum
+    this.#offsets[at] = offset
+    if (this.#keepsDeleted) this.#crcs[at] = crc
   }
 
   /** Where the key that was looked at is, or the empty slot where it belongs. */
-  #slotOf(bytes: Buffer): number {
+  #findSlot(bytes: Buffer): number {
     const slots = this.#slots
     const mask = slots.length - 1
-    let slot = seen.created & mask
-    if (this.#isFor(slot, bytes)) return slot
+    let slot = parsed.created & mask
+    if (this.#isSlotUsable(slot, bytes)) return slot
     // A transaction may create thousands of keys, and there is one slot for each revision.
-    slot = hashOf(bytes, seen.keyFrom, seen.createdTo) & mask
-    while (!this.#isFor(slot, bytes)) slot = (slot + 1) & mask
+    slot = hashBytes(bytes, parsed.keyFrom, parsed.createdTo) & mask
+    while (!this.#isSlotUsable(slot, bytes)) slot = (slot + 1) & mask
     return slot
   }
 
   /** Whether the slot is empty or has the same key, created by the same revision. */
-  #isFor(slot: number, bytes: Buffer): boolean {
+  #isSlotUsable(slot: number, bytes: Buffer): boolean {
     const at = (this.#slots[slot] as number) - 1
     if (at < 0) return true
-    const { keyFrom, keyTo, createdTo } = seen
+    const { keyFrom, keyTo, createdTo } = parsed
     const from = this.#starts[at] as number
     if ((this.#keyEnds[at] as number) - from !== keyTo - keyFrom) return false
     const slab = this.#slab
@@ -176,41 +188,41 @@ export class KeyWindow implements Interval {
 
   /** How many keys these records are of. */
   count(from: number, to: number): number {
-    return this.#lastOf(from, to).length
+    return this.#latestEntries(from, to).length
   }
 
   /** The keys that these records are of. What is kept of them keeps no more than them. */
-  slice(from: number, to: number): Placed[] {
-    const chosen = [...this.#lastOf(from, to)]
-    const copy = Buffer.allocUnsafeSlow(chosen.reduce((sum, at) => sum + this.#pairSize(at), 0))
+  slice(from: number, to: number): KeyEntry[] {
+    const indexes = [...this.#latestEntries(from, to)]
+    const copy = Buffer.allocUnsafeSlow(indexes.reduce((sum, at) => sum + this.#encodedSize(at), 0))
     let end = 0
-    return chosen.map((at) => {
+    return indexes.map((at) => {
       const start = end
       const [keyStart, keyEnd] = [this.#starts[at] ?? 0, this.#keyEnds[at] ?? 0]
-      copy[end] = pairTag.key
+      copy[end] = keyValueTag.key
       end = writeVarint(copy, end + 1, keyEnd - keyStart)
       end += this.#slab.copy(copy, end, keyStart, this.#starts[at + 1])
-      const pair = new Pair(copy, start, end, this.#valueSizes[at])
+      const kv = new KeyValueView(copy, start, end, this.#valueSizes[at])
       const size = this.#sizes[at] ?? 0
       const past = { isDeletion: size < 0, pastBytes: this.#pastBytes[at] ?? 0 }
-      const [place = 0, sum = 0] = [this.#places[at], this.#sums[at]]
-      return { pair, place, size: Math.abs(size), sum, ...past }
+      const [offset = 0, sum = 0] = [this.#offsets[at], this.#crcs[at]]
+      return { pair: kv, offset, size: Math.abs(size), crc: sum, ...past }
     })
   }
 
   /** Of each key the last record, if it is wanted. */
-  #lastOf(from: number, to: number): Uint32Array {
+  #latestEntries(from: number, to: number): Uint32Array {
     return this.#order.slice(from, to).filter((at) => {
       const size = this.#sizes[at] as number
       return size > 0 || (size < 0 && this.#keepsDeleted)
     })
   }
 
-  get #order(): SortedKeys {
+  get #order(): LazySortedKeys {
     const spans = { bytes: this.#slab, starts: this.#starts, ends: this.#keyEnds }
-    this.#sorted ??= new SortedKeys(this.#count, spans, (earlier, later) => {
+    this.#sorted ??= new LazySortedKeys(this.#count, spans, (earlier, later) => {
       if (this.#keepsDeleted) {
-        this.#pastBytes[later] = (this.#pastBytes[later] as number) + this.#allBytes(earlier)
+        this.#pastBytes[later] = (this.#pastBytes[later] as number) + this.#totalBytes(earlier)
       }
       this.#sizes[earlier] = 0
     })
@@ -218,7 +230,7 @@ export class KeyWindow implements Interval {
   }
 
   /** Of a record and those before it. */
-  #allBytes(at: number): number {
+  #totalBytes(at: number): number {
     return (this.#pastBytes[at] as number) + Math.abs(this.#sizes[at] as number)
   }
 
@@ -227,32 +239,32 @@ export class KeyWindow implements Interval {
   }
 
   /** Without the value, but with tag and length of the key. */
-  #pairSize(at: number): number {
+  #encodedSize(at: number): number {
     const keySize = (this.#keyEnds[at] as number) - (this.#starts[at] as number)
     return 1 + varintSize(keySize) + keySize + this.#restSize(at)
   }
 
-  get #used(): number {
+  get #usedBytes(): number {
     return this.#starts[this.#count] as number
   }
 
   /** Forgets what was replaced or deleted, and the upper half of the keys if that is too little. */
   #shrink(): void {
-    let kept = this.#lastOf(0, this.size)
-    const size = kept.reduce((sum, at) => sum + this.#pairSize(at), 0)
-    const isFull = kept.length > this.#sizes.length / 2 || size > this.#slab.length / 2
-    if (isFull && kept.length > 1) {
-      const half = kept.length >>> 1
-      const first = kept[half] ?? 0
+    let survivors = this.#latestEntries(0, this.size)
+    const size = survivors.reduce((sum, at) => sum + this.#encodedSize(at), 0)
+    const isFull = survivors.length > this.#sizes.length / 2 || size > this.#slab.length / 2
+    if (isFull && survivors.length > 1) {
+      const half = survivors.length >>> 1
+      const first = survivors[half] ?? 0
       this.end = Buffer.from(this.#slab.subarray(this.#starts[first], this.#keyEnds[first]))
-      kept = kept.subarray(0, half)
+      survivors = survivors.subarray(0, half)
     }
     this.#sorted = undefined
     this.#count = 0
     // Whoever is put again gets another place, and then a slot.
     this.#slots.fill(0)
     // Back in the order of places each can move down without overwriting another.
-    for (const at of kept.sort()) this.#moveDown(at)
+    for (const at of survivors.sort()) this.#moveDown(at)
   }
 
   #moveDown(at: number): void {
@@ -262,48 +274,54 @@ export class KeyWindow implements Interval {
     this.#slab.copyWithin(start, from, end)
     this.#starts[to + 1] = start + end - from
     this.#keyEnds[to] = (this.#keyEnds[at] ?? 0) - from + start
-    const others = [this.#places, this.#pastBytes, this.#sums]
-    for (const numbers of [this.#valueSizes, this.#sizes, ...others]) {
-      numbers[to] = numbers[at] ?? 0
+    const otherColumns = [this.#offsets, this.#pastBytes, this.#crcs]
+    for (const column of [this.#valueSizes, this.#sizes, ...otherColumns]) {
+      column[to] = column[at] ?? 0
     }
   }
 }
 
 /** What look() found last. An object for each record would take longer than all the rest. */
-const seen = {
-  ...{ keyFrom: 0, keyTo: 0, created: 0, createdTo: 0 },
-  ...{ valueFrom: 0, valueTo: 0, valueSize: 0, restSize: 0 },
+const parsed = {
+  keyFrom: 0,
+  keyTo: 0,
+  created: 0,
+  createdTo: 0,
+  valueFrom: 0,
+  valueTo: 0,
+  valueSize: 0,
+  restSize: 0,
 }
 
 const field: FieldSpan = { tag: 0, from: 0, to: 0 }
 
 /** Behind the key, etcd writes its revisions, its version, the value and the lease. */
-function look(bytes: Buffer, { start, end: keyEnd }: KeySpan, end: number): void {
-  seen.keyFrom = start
-  seen.keyTo = seen.createdTo = keyEnd
-  seen.valueFrom = seen.valueTo = end
-  seen.created = seen.valueSize = 0
+function parseRecord(bytes: Buffer, { start, end: keyEnd }: KeySpan, end: number): void {
+  parsed.keyFrom = start
+  parsed.keyTo = parsed.createdTo = keyEnd
+  parsed.valueFrom = parsed.valueTo = end
+  parsed.created = parsed.valueSize = 0
   for (let at = keyEnd; at < end; at = field.to) {
-    fieldAt(bytes, at, end, field)
-    if (field.tag === pairTag.createRevision) {
-      seen.created = readVarint(bytes, field.from, field.to)
-      seen.createdTo = field.to
-    } else if (field.tag === pairTag.value) {
-      seen.valueFrom = at
-      seen.valueTo = field.to
-      seen.valueSize = field.to - field.from
+    locateField(bytes, at, end, field)
+    if (field.tag === keyValueTag.createRevision) {
+      parsed.created = readVarint(bytes, field.from, field.to)
+      parsed.createdTo = field.to
+    } else if (field.tag === keyValueTag.value) {
+      parsed.valueFrom = at
+      parsed.valueTo = field.to
+      parsed.valueSize = field.to - field.from
     }
   }
-  seen.restSize = end - keyEnd - seen.valueTo + seen.valueFrom
+  parsed.restSize = end - keyEnd - parsed.valueTo + parsed.valueFrom
 }
 
 /** Returns the offset behind the copy. Fields are short: a call into native code takes longer. */
-function copied(target: Buffer, at: number, source: Buffer, start: number, end: number): number {
+function copyBytes(target: Buffer, at: number, source: Buffer, start: number, end: number): number {
   for (let i = start; i < end; i++) target[at + i - start] = source[i] as number
   return at + end - start
 }
 
-function hashOf(bytes: Buffer, start: number, end: number): number {
+function hashBytes(bytes: Buffer, start: number, end: number): number {
   let hash = 0
   for (let at = start; at < end; at++) {
     hash = Math.imul(hash ^ (bytes[at] as number), 0x9e3779b1)

@@ -6,16 +6,21 @@ import type { Files } from '../../platform/files.js'
 import type { Log } from '../../platform/log.js'
 import { ConfChange, ConfChangeType, type Entry, EntryType } from '../../protocol/etcd/gen/raft.js'
 import { InternalRaftRequest } from '../../protocol/etcd/gen/raft_internal.js'
-import { collect } from '../../storage/apply/restore.js'
+import { decodeBucket } from '../../storage/apply/restore.js'
 import type { Database } from '../../storage/bbolt/reader.js'
-import { lockedByEtcd, pidOf, textOf, thisProcess } from '../../storage/dir-lock.js'
+import {
+  currentProcessOwner,
+  findFileLockedByEtcd,
+  pidFromIdentity,
+  readTrimmedFile,
+} from '../../storage/dir-lock.js'
 import { decodeMember, decodeUint64, metaKey } from '../../storage/schema.js'
 import { decodeV2Request } from '../../storage/v2-request.js'
-import { readLog, walSnapshots } from '../../storage/wal/reader.js'
+import { readWal, readWalSnapshots } from '../../storage/wal/reader.js'
 import { SnapshotError } from './errors.js'
-import { openSnapshot } from './history.js'
+import { openSnapshot } from './key-bucket.js'
 import { openRecords, type Records } from './records.js'
-import { type LoggedRequest, replayed } from './replay.js'
+import { type LoggedRequest, replayRequests } from './replay.js'
 
 /** Throws SnapshotError, also for a member that runs, or CorruptionError. */
 export async function openMemberRecords(
@@ -23,12 +28,12 @@ export async function openMemberRecords(
   options: { files: Files },
 ): Promise<Records> {
   const { files } = options
-  const file = await stoppedDatabase(dataDir, files)
+  const file = await findStoppedDatabase(dataDir, files)
   const records = await openRecords(file, options)
   try {
     await using database = await openSnapshot(file, options)
-    const requests = await loggedRequests(`${dataDir}/member/wal`, database, files)
-    return requests.length === 0 ? records : await replayed(records, database, requests)
+    const requests = await readUnappliedRequests(`${dataDir}/member/wal`, database, files)
+    return requests.length === 0 ? records : await replayRequests(records, database, requests)
   } catch (error) {
     await records.close()
     throw error
@@ -36,50 +41,51 @@ export async function openMemberRecords(
 }
 
 /** The database of a member that does not run. Throws SnapshotError. */
-export async function stoppedDatabase(dataDir: string, files: Files): Promise<string> {
+export async function findStoppedDatabase(dataDir: string, files: Files): Promise<string> {
   if (!(await files.exists(`${dataDir}/member`))) {
     throw new SnapshotError(`${dataDir} is not a data directory of etcd: it has no "member"`)
   }
-  const file = await newestDatabase(`${dataDir}/member/snap`, files)
+  const file = await findNewestDatabase(`${dataDir}/member/snap`, files)
   await checkStopped(dataDir, file, files)
   return file
 }
 
 /** A member that stopped while it took a database from its leader has that one beside its own. */
-async function newestDatabase(snapDir: string, files: Files): Promise<string> {
+async function findNewestDatabase(snapDir: string, files: Files): Promise<string> {
   const names = await files.list(snapDir)
-  const received = names.filter((name) => /^[0-9a-f]{16}\.snap\.db$/.test(name)).at(-1)
-  const isWhole = received && names.some((name) => name.endsWith(`-${received.slice(0, 16)}.snap`))
-  const own = `${snapDir}/db`
-  if (!isWhole) return own
-  const index = names.includes('db') ? await indexOf(own, files) : -1
-  return Number.parseInt(received, 16) > index ? `${snapDir}/${received}` : own
+  const receivedName = names.filter((name) => /^[0-9a-f]{16}\.snap\.db$/.test(name)).at(-1)
+  const isComplete =
+    receivedName && names.some((name) => name.endsWith(`-${receivedName.slice(0, 16)}.snap`))
+  const ownFile = `${snapDir}/db`
+  if (!isComplete) return ownFile
+  const index = names.includes('db') ? await readFileIndex(ownFile, files) : -1
+  return Number.parseInt(receivedName, 16) > index ? `${snapDir}/${receivedName}` : ownFile
 }
 
-async function indexOf(file: string, files: Files): Promise<number> {
+async function readFileIndex(file: string, files: Files): Promise<number> {
   await using database = await openSnapshot(file, { files })
-  return await consistentIndex(database)
+  return await readConsistentIndex(database)
 }
 
-async function consistentIndex(database: Database): Promise<number> {
+async function readConsistentIndex(database: Database): Promise<number> {
   const value = await database.get('meta', metaKey.consistentIndex)
   return value === undefined ? 0 : (decodeUint64(value) ?? 0)
 }
 
 /** The database of a member that runs changes while it is read. */
 async function checkStopped(dataDir: string, file: string, files: Files): Promise<void> {
-  const owner = (await textOf(`${dataDir}/member/tsctl.lock`, files)) ?? ''
-  const isRunning = owner !== '' && (await (await thisProcess(files)).isAlive(owner))
-  const pid = isRunning ? pidOf(owner) : (await lockedByEtcd([file], files))?.pid
+  const owner = (await readTrimmedFile(`${dataDir}/member/tsctl.lock`, files)) ?? ''
+  const isRunning = owner !== '' && (await (await currentProcessOwner(files)).isAlive(owner))
+  const pid = isRunning ? pidFromIdentity(owner) : (await findFileLockedByEtcd([file], files))?.pid
   if (pid === undefined) return
-  const way = 'stop it, or read from its endpoint'
-  throw new SnapshotError(`${dataDir} is in use by process ${pid}: ${way}`)
+  const advice = 'stop it, or read from its endpoint'
+  throw new SnapshotError(`${dataDir} is in use by process ${pid}: ${advice}`)
 }
 
-const silent: Log = { debug() {}, info() {}, warn() {}, error() {} }
+const noopLog: Log = { debug() {}, info() {}, warn() {}, error() {} }
 
 /** The requests that the database does not have yet and that are known to be committed. */
-export async function loggedRequests(
+export async function readUnappliedRequests(
   walDir: string,
   database: Database,
   files: Files,
@@ -88,19 +94,23 @@ export async function loggedRequests(
     const hint = `read ${database.file} to do without them`
     throw new SnapshotError(`the newest changes are in a log that is not at ${walDir}; ${hint}`)
   }
-  const options = { files, log: silent }
-  const index = await consistentIndex(database)
-  const from = (await walSnapshots(walDir, options)).findLast((one) => one.index <= index)
-  const { entries, hardState } = await readLog(walDir, from ?? { index: 0, term: 0 }, options)
-  const left = entries.filter(({ Index }) => Index > index)
+  const options = { files, log: noopLog }
+  const index = await readConsistentIndex(database)
+  const from = (await readWalSnapshots(walDir, options)).findLast(
+    (snapshot) => snapshot.index <= index,
+  )
+  const { entries, hardState } = await readWal(walDir, from ?? { index: 0, term: 0 }, options)
+  const unapplied = entries.filter(({ Index }) => Index > index)
   // What a lone member has in its log it commits when it starts. Of several members the others may
   // have agreed on something else.
-  const isAlone = isOneMember(await votersIn(database), left)
-  const committed = isAlone ? left : left.filter(({ Index }) => Index <= hardState.commit)
+  const isOnlyVoter = hasSingleVoter(await readVoters(database), unapplied)
+  const committed = isOnlyVoter
+    ? unapplied
+    : unapplied.filter(({ Index }) => Index <= hardState.commit)
   return committed.flatMap((entry) => {
-    const isOfV3 =
+    const isV3Request =
       isRequest(entry) && entry.Data && entry.Data.length > 0 && !decodeV2Request(entry.Data)
-    if (!isOfV3 || !entry.Data) return []
+    if (!isV3Request || !entry.Data) return []
     return [{ request: InternalRaftRequest.decode(entry.Data), index: entry.Index }]
   })
 }
@@ -108,7 +118,7 @@ export async function loggedRequests(
 const isRequest = ({ Type }: { Type: EntryType }): boolean => Type === EntryType.EntryNormal
 
 /** Whether nobody else ever had a vote: the first entries of a new member name all. */
-function isOneMember(voters: readonly bigint[], entries: readonly Entry[]): boolean {
+function hasSingleVoter(voters: readonly bigint[], entries: readonly Entry[]): boolean {
   const ids = new Set(voters)
   for (const { Type, Data } of entries) {
     if (Type === EntryType.EntryNormal || Data === undefined) continue
@@ -119,7 +129,9 @@ function isOneMember(voters: readonly bigint[], entries: readonly Entry[]): bool
   return ids.size === 1
 }
 
-async function votersIn(database: Database): Promise<bigint[]> {
-  const members = await collect(database, 'members', ({ value }) => decodeMember(value.toString()))
+async function readVoters(database: Database): Promise<bigint[]> {
+  const members = await decodeBucket(database, 'members', ({ value }) =>
+    decodeMember(value.toString()),
+  )
   return members.filter(({ isLearner }) => !isLearner).map(({ id }) => id)
 }

@@ -8,16 +8,16 @@ import type { Database } from '../../storage/bbolt/reader.js'
 import type { Item } from '../../storage/bbolt/writer.js'
 import { decodeUint64, metaKey } from '../../storage/schema.js'
 import {
-  knownStorage,
   parseVersion,
-  storageProblem,
-  storageVersion,
+  readStorageVersion,
+  supportedStorageVersion,
+  unsupportedStorageReason,
   type Version,
 } from '../../storage/storage-version.js'
 import { decodeV2Request } from '../../storage/v2-request.js'
-import { readLog, walSnapshots } from '../../storage/wal/reader.js'
+import { readWal, readWalSnapshots } from '../../storage/wal/reader.js'
 import { SnapshotError } from './errors.js'
-import { rewrite, type StoppedMemberParts, withDatabase } from './stopped-member.js'
+import { rewriteDatabase, type StoppedMemberDeps, withLockedDatabase } from './stopped-member.js'
 
 export interface MigrateOptions {
   target: Version
@@ -28,33 +28,33 @@ export interface MigrateOptions {
 /** The oldest minor version whose storage is known. */
 const minorMin = 5
 
-type Migration = 'none needed' | 'done' | 'forced'
+type MigrationResult = 'none needed' | 'done' | 'forced'
 
 /** Throws SnapshotError with etcd's texts. */
 export async function migrateMember(
   dataDir: string,
   { target, force }: MigrateOptions,
-  parts: StoppedMemberParts,
-): Promise<Migration> {
-  return withDatabase(dataDir, parts, async (database) => {
+  deps: StoppedMemberDeps,
+): Promise<MigrationResult> {
+  return withLockedDatabase(dataDir, deps, async (database) => {
     const current = await currentVersion(database)
     if (current.major === target.major && current.minor === target.minor) return 'none needed'
-    let migration: Migration = 'done'
+    let result: MigrationResult = 'done'
     try {
       checkPlan(current, target)
-      if (target.minor < current.minor) await checkLog(dataDir, target, parts)
+      if (target.minor < current.minor) await checkWal(dataDir, target, deps)
     } catch (error) {
       if (!force) throw error
-      migration = 'forced'
+      result = 'forced'
     }
-    await rewrite(database, parts, { meta: (items) => withVersion(items, target) })
-    return migration
+    await rewriteDatabase(database, deps, { meta: (items) => withVersion(items, target) })
+    return result
   })
 }
 
 async function currentVersion(database: Database): Promise<Version> {
-  const noted = await storageVersion(database)
-  if (noted !== undefined) return noted
+  const storedVersion = await readStorageVersion(database)
+  if (storedVersion !== undefined) return storedVersion
   const term = await database.get('meta', metaKey.term)
   if (term === undefined || !decodeUint64(term)) throw new SnapshotError('missing term information')
   return { major: 3, minor: minorMin }
@@ -62,17 +62,17 @@ async function currentVersion(database: Database): Promise<Version> {
 
 function checkPlan(current: Version, target: Version): void {
   // The way up leads over the version behind the newest that is known.
-  const next = { ...target, minor: Math.min(target.minor, knownStorage.minor + 1) }
-  const problem = storageProblem(current) ?? storageProblem(next)
+  const next = { ...target, minor: Math.min(target.minor, supportedStorageVersion.minor + 1) }
+  const problem = unsupportedStorageReason(current) ?? unsupportedStorageReason(next)
   if (problem !== undefined) throw new SnapshotError(`cannot create migration plan: ${problem}`)
 }
 
 /** The older etcd must understand what it finds in the log behind the last snapshot. */
-async function checkLog(dataDir: string, target: Version, parts: StoppedMemberParts) {
-  const options = { files: parts.files, log: silentLog }
+async function checkWal(dataDir: string, target: Version, deps: StoppedMemberDeps) {
+  const options = { files: deps.files, log: silentLog }
   const walDir = `${dataDir}/member/wal`
-  const last = (await walSnapshots(walDir, options)).at(-1)
-  const { entries } = await readLog(walDir, last ?? { index: 0, term: 0 }, options)
+  const last = (await readWalSnapshots(walDir, options)).at(-1)
+  const { entries } = await readWal(walDir, last ?? { index: 0, term: 0 }, options)
   for (const { Type, Data } of entries) {
     if (Type !== 0 || Data === undefined || decodeV2Request(Data)) continue
     const { downgrade_version_test: test } = InternalRaftRequest.decode(Data)
@@ -87,8 +87,8 @@ async function checkLog(dataDir: string, target: Version, parts: StoppedMemberPa
 }
 
 function withVersion(meta: readonly Item[], { major, minor }: Version): Item[] {
-  const others = meta.filter(({ key }) => !metaKey.storageVersion.equals(key))
-  if (minor <= minorMin) return others
+  const otherItems = meta.filter(({ key }) => !metaKey.storageVersion.equals(key))
+  if (minor <= minorMin) return otherItems
   const field = { key: metaKey.storageVersion, value: Buffer.from(`${major}.${minor}.0`) }
-  return [...others, field].sort((a, b) => Buffer.compare(a.key, b.key))
+  return [...otherItems, field].sort((a, b) => Buffer.compare(a.key, b.key))
 }

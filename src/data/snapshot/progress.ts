@@ -5,7 +5,7 @@ import type { Leaf } from '../../storage/bbolt/leaf.js'
 export type Progress = (amount: { doneBytes: number; totalBytes: number }) => void
 
 /** To be called with each leaf. Branches and free pages are not counted: they are few. */
-export async function leafCounter(
+export async function createLeafCounter(
   file: string,
   { files, progress }: { files: Files; progress?: Progress | undefined },
 ): Promise<(leaf: Leaf) => void> {

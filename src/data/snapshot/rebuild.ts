@@ -7,14 +7,14 @@ import { type BucketStream, createDatabase, type Item } from '../../storage/bbol
 import * as schema from '../../storage/schema.js'
 import { SnapshotError } from './errors.js'
 
-interface Rebuild {
+interface RebuildOptions {
   members: readonly schema.MemberRecord[]
   /** Position of the last log entry that the new cluster starts with. */
   raft: { index: number; term: number }
   /** 0: revisions stay as they are. */
   bumpRevision: number
   /** The new file becomes a database only after this, and not at all if it fails. */
-  sound: Promise<void>
+  verified: Promise<void>
   progress?: ((done: { readBytes: number; totalBytes: number }) => void) | undefined
   signal?: AbortSignal | undefined
 }
@@ -23,23 +23,23 @@ interface Rebuild {
 export async function rebuildDatabase(
   source: string,
   target: string,
-  rebuild: Rebuild,
+  options: RebuildOptions,
   files: Files,
 ): Promise<void> {
   await using database = await openDatabase(source, { files })
-  await createDatabase(target, new Copy(database, rebuild).buckets(), { files })
+  await createDatabase(target, new DatabaseCopier(database, options).buckets(), { files })
 }
 
-class Copy {
+class DatabaseCopier {
   readonly #database: Database
-  readonly #rebuild: Rebuild
+  readonly #options: RebuildOptions
   /** Of the last record seen in `key`, whose bucket comes before `meta`. */
   #lastRevision = 1
   #readBytes = 0
 
-  constructor(database: Database, rebuild: Rebuild) {
+  constructor(database: Database, options: RebuildOptions) {
     this.#database = database
-    this.#rebuild = rebuild
+    this.#options = options
   }
 
   /** All buckets of the source, and those of the ten that it lacks: a crash for etcd's tools. */
@@ -59,17 +59,17 @@ class Copy {
 
   async *#leaves(name: string): AsyncGenerator<readonly Leaf[]> {
     const totalBytes = this.#database.sizeBytes
-    for await (const leaves of this.#database.passing(name)) {
-      this.#rebuild.signal?.throwIfAborted()
+    for await (const leaves of this.#database.scanLeaves(name)) {
+      this.#options.signal?.throwIfAborted()
       yield leaves
       for (const { bytes } of leaves) this.#readBytes += bytes.length
-      this.#rebuild.progress?.({ readBytes: this.#readBytes, totalBytes })
+      this.#options.progress?.({ readBytes: this.#readBytes, totalBytes })
     }
   }
 
   async *#members(): AsyncGenerator<Item[]> {
-    const items = this.#rebuild.members.map((member) => ({
-      key: Buffer.from(schema.memberHex(member.id)),
+    const items = this.#options.members.map((member) => ({
+      key: Buffer.from(schema.formatMemberHex(member.id)),
       value: Buffer.from(schema.encodeMember(member)),
     }))
     yield items.sort((a, b) => Buffer.compare(a.key, b.key))
@@ -77,19 +77,20 @@ class Copy {
 
   async *#records(): AsyncGenerator<Iterable<Item | Leaf>> {
     for await (const leaves of this.#leaves('key')) {
-      for (const leaf of leaves) if (leaf.count > 0) this.#lastRevision = this.#revisionOf(leaf)
+      for (const leaf of leaves) if (leaf.count > 0) this.#lastRevision = this.#lastRevisionIn(leaf)
       yield leaves
     }
-    if (this.#rebuild.bumpRevision > 0) yield [{ key: this.#bumped(), value: Buffer.alloc(0) }]
+    if (this.#options.bumpRevision > 0)
+      yield [{ key: this.#bumpedRevisionKey(), value: Buffer.alloc(0) }]
   }
 
   /** Of its last record. */
-  #revisionOf(leaf: Leaf): number {
+  #lastRevisionIn(leaf: Leaf): number {
     const last = leaf.count - 1
     const revision = schema.decodeRevision(leaf.bytes, leaf.keyStart(last), leaf.valueStart(last))
     if (revision !== undefined) return revision.main
-    const where = `${this.#database.file} at ${leaf.offset(last)}`
-    throw new SnapshotError(`cannot restore ${where}: the record's key is no revision`)
+    const location = `${this.#database.file} at ${leaf.offset(last)}`
+    throw new SnapshotError(`cannot restore ${location}: the record's key is no revision`)
   }
 
   /** The settings of the old cluster, with those that are about the log replaced. */
@@ -98,22 +99,25 @@ class Copy {
     for await (const leaf of this.#database.leaves('meta')) {
       for (const item of leaf) items.set(item.key.toString('latin1'), item)
     }
-    const { raft, bumpRevision } = this.#rebuild
-    const replaced: Item[] = [
+    const { raft, bumpRevision } = this.#options
+    const replacements: Item[] = [
       { key: schema.metaKey.consistentIndex, value: schema.encodeUint64(raft.index) },
       { key: schema.metaKey.term, value: schema.encodeUint64(raft.term) },
     ]
     // A server that starts resumes this compaction, and everything older reads as compacted.
     if (bumpRevision > 0) {
-      replaced.push({ key: schema.metaKey.scheduledCompactRevision, value: this.#bumped() })
+      replacements.push({
+        key: schema.metaKey.scheduledCompactRevision,
+        value: this.#bumpedRevisionKey(),
+      })
     }
-    for (const item of replaced) items.set(Buffer.from(item.key).toString('latin1'), item)
+    for (const item of replacements) items.set(Buffer.from(item.key).toString('latin1'), item)
     yield [...items.values()].sort((a, b) => Buffer.compare(a.key, b.key))
-    await this.#rebuild.sound
+    await this.#options.verified
   }
 
-  #bumped(): Buffer {
-    const main = this.#lastRevision + this.#rebuild.bumpRevision
+  #bumpedRevisionKey(): Buffer {
+    const main = this.#lastRevision + this.#options.bumpRevision
     if (Number.isSafeInteger(main)) return schema.encodeRevision(main, 0)
     throw new SnapshotError(`--bump-revision leads to revision ${main}, above the largest one`)
   }

@@ -14,7 +14,7 @@ const keyTag = 0x0a
  * Finds the user key of the record in `bytes` from `start` to `end`; undefined when it does not
  * decode. The key is the first field that etcd writes, so the value is not looked at.
  */
-export function userKey(bytes: Buffer, start: number, end: number): KeySpan | undefined {
+export function findUserKey(bytes: Buffer, start: number, end: number): KeySpan | undefined {
   // The marker of a bumped revision has no bytes at all and so the empty key.
   if (start === end) return { start, end }
   const keyStart = start + 2

@@ -6,16 +6,16 @@ import type { Item } from '../../storage/bbolt/writer.js'
 import { crc32c } from '../../storage/crc32c.js'
 import { CorruptionError } from '../../storage/errors.js'
 import { decodeLease } from '../../storage/schema.js'
+import { diagnoseTruncation } from './diagnose-file.js'
 import { SnapshotError } from './errors.js'
 import {
-  compactedAt,
   firstRevision,
   openSnapshot,
   type RecordBlock,
+  readCompactRevision,
   revisionAt,
-} from './history.js'
-import type { KeyList } from './newest.js'
-import { cutFile } from './unfit-file.js'
+} from './key-bucket.js'
+import type { KeyList } from './merge-key-lists.js'
 
 export interface Records extends AsyncDisposable {
   readonly file: string
@@ -28,7 +28,7 @@ export interface Records extends AsyncDisposable {
   /** As far as somebody has put them in order; undefined: nobody has. */
   sorted?(): Promise<SortedRecords | undefined>
   /** Bytes at a place that a block told. */
-  read(place: number, size: number): Promise<Buffer>
+  read(offset: number, size: number): Promise<Buffer>
   /** Seconds that each lease was granted for, of those that there are at the newest revision. */
   ttls(): Promise<ReadonlyMap<bigint, number>>
   close(): Promise<void>
@@ -40,57 +40,57 @@ export interface SortedRecords {
   /** All later records. */
   rest(): AsyncIterable<RecordBlock>
   /** For whoever reports damage. */
-  where(place: number): { file: string; offset: number }
+  locate(offset: number): { file: string; offset: number }
 }
 
 /** Throws CorruptionError if these are not the bytes that the list is of. */
 export function checkRecord(
   record: Buffer,
-  { place, sum }: { place: number; sum: number },
+  { offset, crc }: { offset: number; crc: number },
   sorted: SortedRecords | undefined,
 ): void {
-  if (sorted === undefined || sum === 0 || crc32c(record) === sum) return
+  if (sorted === undefined || crc === 0 || crc32c(record) === crc) return
   const expected = 'a record with its checksum'
-  throw new CorruptionError('backup', { ...sorted.where(place), expected, found: 'other bytes' })
+  throw new CorruptionError('backup', { ...sorted.locate(offset), expected, found: 'other bytes' })
 }
 
 /** Places from here on are in the log, not in the database. No file is as long. */
-const tailPlace = 2 ** 52
+const tailOffset = 2 ** 52
 
 /** The same records with others behind them, which are in memory. */
-export function extended(
+export function appendRecords(
   records: Records,
   items: readonly Item[],
-  at: Pick<Records, 'compactRevision' | 'lastRevision' | 'ttls'>,
+  state: Pick<Records, 'compactRevision' | 'lastRevision' | 'ttls'>,
 ): Records {
-  const tail = new Tail(items, tailPlace)
+  const tail = new MemoryBlock(items, tailOffset)
   return {
     ...records,
-    ...at,
+    ...state,
     sizeBytes: records.sizeBytes + tail.bytes.length,
     async *blocks() {
       yield* records.blocks()
       yield tail
     },
-    async read(place, size) {
-      if (place < tailPlace) return records.read(place, size)
-      return tail.bytes.subarray(place - tailPlace, place - tailPlace + size)
+    async read(offset, size) {
+      if (offset < tailOffset) return records.read(offset, size)
+      return tail.bytes.subarray(offset - tailOffset, offset - tailOffset + size)
     },
   }
 }
 
 /** Items one after the other, each key in front of its value, as in a leaf. */
-class Tail implements RecordBlock {
+class MemoryBlock implements RecordBlock {
   readonly count: number
   readonly bytes: Buffer
-  readonly #place: number
+  readonly #baseOffset: number
   /** Of each key, each value, and the end. */
   readonly #starts: number[] = [0]
 
-  constructor(items: readonly Item[], place: number) {
+  constructor(items: readonly Item[], offset: number) {
     this.count = items.length
     this.bytes = Buffer.concat(items.flatMap(({ key, value }) => [key, value]))
-    this.#place = place
+    this.#baseOffset = offset
     for (const { key, value } of items) {
       const start = this.#starts.at(-1) ?? 0
       this.#starts.push(start + key.length, start + key.length + value.length)
@@ -98,7 +98,7 @@ class Tail implements RecordBlock {
   }
 
   offset(index: number): number {
-    return this.#place + this.keyStart(index)
+    return this.#baseOffset + this.keyStart(index)
   }
 
   keyStart(index: number): number {
@@ -114,7 +114,7 @@ class Tail implements RecordBlock {
   }
 }
 
-export async function ttlsIn(database: Database): Promise<Map<bigint, number>> {
+export async function readLeaseTtls(database: Database): Promise<Map<bigint, number>> {
   const ttls = new Map<bigint, number>()
   for await (const leaf of database.leaves('lease')) {
     for (const { value } of leaf) {
@@ -136,26 +136,28 @@ export async function openRecords(
   const database = await openSnapshot(file, options).catch(async (error) => {
     if (!(error instanceof CorruptionError)) throw error
     const handle = await options.files.open(file, 'read')
-    const cut = await cutFile(file, handle).finally(() => handle.close())
-    throw cut === undefined ? error : new SnapshotError(cut, { cause: error })
+    const truncation = await diagnoseTruncation(file, handle).finally(() => handle.close())
+    throw truncation === undefined ? error : new SnapshotError(truncation, { cause: error })
   })
   try {
     // Other programs have databases of this kind, too, which would seem to be empty.
     if (!database.bucketNames.some((name) => name === 'key' || name === 'meta')) {
       throw new SnapshotError(`${file} is a database of another program, not of etcd`)
     }
-    const compactRevision = await compactedAt(database)
+    const compactRevision = await readCompactRevision(database)
     const last = await database.lastLeaf('key')
     const isEmpty = last === undefined || last.count === 0
-    const written = isEmpty ? firstRevision : revisionAt(database, last, last.count - 1).main
+    const lastWrittenRevision = isEmpty
+      ? firstRevision
+      : revisionAt(database, last, last.count - 1).main
     return {
       file,
       sizeBytes: database.sizeBytes,
       compactRevision,
-      lastRevision: Math.max(written, compactRevision, firstRevision),
+      lastRevision: Math.max(lastWrittenRevision, compactRevision, firstRevision),
       blocks: () => database.leaves('key'),
-      read: (place, size) => database.read(place, size),
-      ttls: () => ttlsIn(database),
+      read: (offset, size) => database.read(offset, size),
+      ttls: () => readLeaseTtls(database),
       close: () => database.close(),
       [Symbol.asyncDispose]: () => database.close(),
     }

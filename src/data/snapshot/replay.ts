@@ -7,16 +7,16 @@ import type { InternalRaftRequest } from '../../protocol/etcd/gen/raft_internal.
 import type { DeleteRangeRequest, PutRequest, TxnRequest } from '../../protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { applyRequest } from '../../storage/apply/request.js'
-import { attachKeys, restoreAllButKeys } from '../../storage/apply/restore.js'
-import { type AppliedState, newState } from '../../storage/apply/state.js'
-import { Passwords } from '../../storage/auth/password.js'
+import { attachKeysToLeases, restoreNonKeyState } from '../../storage/apply/restore.js'
+import { type AppliedState, createAppliedState } from '../../storage/apply/state.js'
+import { PasswordHasher } from '../../storage/auth/password.js'
 import { SimpleTokens } from '../../storage/auth/token.js'
 import type { Database } from '../../storage/bbolt/reader.js'
 import type { Item } from '../../storage/bbolt/writer.js'
 import { encodeRevision } from '../../storage/schema.js'
-import { keyAt, pairAt, revisionAt } from './history.js'
-import { type Interval, isInside } from './interval.js'
-import { extended, type Records } from './records.js'
+import { type Interval, isInInterval } from './interval.js'
+import { keyAt, keyValueAt, revisionAt } from './key-bucket.js'
+import { appendRecords, type Records } from './records.js'
 
 export interface LoggedRequest {
   readonly request: InternalRaftRequest
@@ -28,13 +28,13 @@ export interface LoggedRequest {
 const minTtlSeconds = 2
 
 /** The records of the database, and behind them those that the requests write. */
-export async function replayed(
+export async function replayRequests(
   records: Records,
   database: Database,
   requests: readonly LoggedRequest[],
 ): Promise<Records> {
-  const state = await stateWithoutKeys(database)
-  await restoreNamedKeys(state, records, requests)
+  const state = await loadStateWithoutKeys(database)
+  await restoreAffectedKeys(state, records, requests)
   for (const { request, index } of requests) {
     try {
       applyRequest(state, request, index)
@@ -45,54 +45,56 @@ export async function replayed(
   }
   const { revision: lastRevision, compactRevision } = state.store
   const ttls = new Map(state.lessor.records().map(({ id, ttlSeconds }) => [id, ttlSeconds]))
-  const written = Array.from(
+  const newItems = Array.from(
     state.store.records(records.lastRevision + 1),
     ({ main, sub, tombstone, encoded }): Item => {
       return { key: encodeRevision(main, sub, tombstone), value: encoded }
     },
   )
-  return extended(records, written, { lastRevision, compactRevision, ttls: async () => ttls })
+  return appendRecords(records, newItems, { lastRevision, compactRevision, ttls: async () => ttls })
 }
 
-async function restoreNamedKeys(
+async function restoreAffectedKeys(
   { store, lessor }: AppliedState,
   records: Records,
   requests: readonly LoggedRequest[],
 ): Promise<void> {
   const { file: source, compactRevision, lastRevision } = records
-  const restoring = store.restoring({
-    ...{ source, scheduledCompactRevision: compactRevision },
+  const restorer = store.beginRestore({
+    source,
+    scheduledCompactRevision: compactRevision,
     finishedCompactRevision: compactRevision,
   })
   const add = ({ key, value }: Item): void => {
     const bytes = Buffer.concat([key, value])
     const valueEnd = bytes.length
-    restoring.add({ bytes, keyStart: 0, valueStart: key.length, valueEnd })
+    restorer.add({ bytes, keyStart: 0, valueStart: key.length, valueEnd })
   }
-  for (const item of await newestOf(namedIn(requests), records)) add(item)
+  for (const item of await readNewestRecords(findAffectedKeys(requests), records)) add(item)
   // An item without a value stands for a revision and for no key.
   const marker = encodeRevision(lastRevision, Number.MAX_SAFE_INTEGER)
   add({ key: marker, value: Buffer.alloc(0) })
-  restoring.finish()
-  attachKeys({ store, lessor })
+  restorer.commit()
+  attachKeysToLeases({ store, lessor })
 }
 
 /** Users, leases and alarms as the database has them. Nobody logs in, and nothing expires. */
-export async function stateWithoutKeys(database: Database): Promise<AppliedState> {
+export async function loadStateWithoutKeys(database: Database): Promise<AppliedState> {
   const clock = { now: () => 0 }
   const random = { below: () => 0, bytes: (count: number) => Buffer.alloc(count) }
-  const state = newState({
-    ...{ clock, minTtlSeconds },
+  const state = createAppliedState({
+    clock,
+    minTtlSeconds,
     tokens: new SimpleTokens({ clock, random }, 0),
-    passwords: new Passwords(0, random),
+    passwords: new PasswordHasher(0, random),
   })
-  await restoreAllButKeys(database, state)
+  await restoreNonKeyState(database, state)
   return state
 }
 
-type Keys = Pick<DeleteRangeRequest, 'key' | 'range_end'>
+type RequestRange = Pick<DeleteRangeRequest, 'key' | 'range_end'>
 
-interface Named {
+interface AffectedKeys {
   readonly keys: Set<string>
   readonly intervals: Interval[]
   /** Revoking a lease deletes its keys, and who may use it depends on them. */
@@ -100,60 +102,65 @@ interface Named {
 }
 
 /** The newest record of each key that is there, in order of revisions. */
-async function newestOf(named: Named, records: Records): Promise<Iterable<Item>> {
-  const { keys, intervals, usesLease } = named
+async function readNewestRecords(
+  affected: AffectedKeys,
+  records: Records,
+): Promise<Iterable<Item>> {
+  const { keys, intervals, usesLease } = affected
   // In the order of the last change, since each change puts its key at the end.
   const newest = new Map<string, Item>()
   if (keys.size === 0 && intervals.length === 0 && !usesLease) return []
   for await (const block of records.blocks()) {
     const { bytes } = block
-    for (let at = 0; at < block.count; at++) {
-      const span = keyAt(records, block, at)
+    for (let index = 0; index < block.count; index++) {
+      const span = keyAt(records, block, index)
       const key = bytes.toString('latin1', span.start, span.end)
-      const isNamed = keys.has(key) || intervals.some((one) => isInside(bytes, span, one))
-      if (!isNamed && !usesLease) continue
+      const isAffected =
+        keys.has(key) || intervals.some((interval) => isInInterval(bytes, span, interval))
+      if (!isAffected && !usesLease) continue
       newest.delete(key)
-      if (revisionAt(records, block, at).tombstone) continue
-      if (!isNamed && pairAt(records, block, at).lease === 0n) continue
-      const [keyStart, valueStart] = [block.keyStart(at), block.valueStart(at)]
+      if (revisionAt(records, block, index).tombstone) continue
+      if (!isAffected && keyValueAt(records, block, index).lease === 0n) continue
+      const [keyStart, valueStart] = [block.keyStart(index), block.valueStart(index)]
       // Copies: the page of a small value is much larger.
       newest.set(key, {
         key: Buffer.from(bytes.subarray(keyStart, valueStart)),
-        value: Buffer.from(bytes.subarray(valueStart, block.valueEnd(at))),
+        value: Buffer.from(bytes.subarray(valueStart, block.valueEnd(index))),
       })
     }
   }
   return newest.values()
 }
 
-function namedIn(requests: readonly LoggedRequest[]): Named {
-  const named: Named = { keys: new Set(), intervals: [], usesLease: false }
+function findAffectedKeys(requests: readonly LoggedRequest[]): AffectedKeys {
+  const affected: AffectedKeys = { keys: new Set(), intervals: [], usesLease: false }
   for (const { request } of requests) {
     const { put, delete_range, txn, lease_revoke } = request
-    if (put) namePut(put, named)
-    if (delete_range) nameRange(delete_range, named)
-    if (txn) nameInTxn(txn, named)
-    if (lease_revoke) named.usesLease = true
+    if (put) addPutKey(put, affected)
+    if (delete_range) addRange(delete_range, affected)
+    if (txn) addTxnKeys(txn, affected)
+    if (lease_revoke) affected.usesLease = true
   }
-  return named
+  return affected
 }
 
-function nameInTxn({ compare, success, failure }: TxnRequest, named: Named): void {
-  for (const each of compare) nameRange(each, named)
+function addTxnKeys({ compare, success, failure }: TxnRequest, affected: AffectedKeys): void {
+  for (const comparison of compare) addRange(comparison, affected)
   for (const { request_put, request_delete_range, request_txn } of [...success, ...failure]) {
-    if (request_put) namePut(request_put, named)
-    if (request_delete_range) nameRange(request_delete_range, named)
-    if (request_txn) nameInTxn(request_txn, named)
+    if (request_put) addPutKey(request_put, affected)
+    if (request_delete_range) addRange(request_delete_range, affected)
+    if (request_txn) addTxnKeys(request_txn, affected)
   }
 }
 
-function namePut({ key, lease }: PutRequest, named: Named): void {
-  named.keys.add(key.toString('latin1'))
-  if (lease !== '0') named.usesLease = true
+function addPutKey({ key, lease }: PutRequest, affected: AffectedKeys): void {
+  affected.keys.add(key.toString('latin1'))
+  if (lease !== '0') affected.usesLease = true
 }
 
 /** No end stands for a single key, one of one NUL byte for the last key. */
-function nameRange({ key, range_end: end }: Keys, named: Named): void {
-  if (end.length === 0) named.keys.add(key.toString('latin1'))
-  else named.intervals.push({ from: key, end: end.length === 1 && end[0] === 0 ? undefined : end })
+function addRange({ key, range_end: end }: RequestRange, affected: AffectedKeys): void {
+  if (end.length === 0) affected.keys.add(key.toString('latin1'))
+  else
+    affected.intervals.push({ from: key, end: end.length === 1 && end[0] === 0 ? undefined : end })
 }

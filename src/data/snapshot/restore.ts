@@ -11,25 +11,25 @@
 import path from 'node:path'
 import type { FileHandle, Files } from '../../platform/files.js'
 import { type Log, silentLog } from '../../platform/log.js'
-import { firstError, systemReason } from '../../platform/system-error.js'
+import { formatSystemError, originalError } from '../../platform/system-error.js'
 import { ConfState } from '../../protocol/etcd/gen/raft.js'
 import {
-  type Bootstrap,
+  type BootstrapConfig,
+  bootstrapEntries,
   clusterId,
-  firstEntries,
   InitialClusterError,
   initialMembers,
 } from '../../storage/initial-cluster.js'
-import { type MemberRecord, memberHex } from '../../storage/schema.js'
+import { formatMemberHex, type MemberRecord } from '../../storage/schema.js'
 import { writeSnapFile } from '../../storage/snap-file.js'
-import { createWal } from '../../storage/wal/writer.js'
-import { digestMismatch, hasDigest, readDigest } from './digest.js'
+import { createWal } from '../../storage/wal/open.js'
+import { awaitBoth } from './await-both.js'
+import { diagnoseFile } from './diagnose-file.js'
+import { digestMismatchMessage, hasDigest, readDigest } from './digest.js'
 import { SnapshotError } from './errors.js'
 import { rebuildDatabase } from './rebuild.js'
-import { together } from './together.js'
-import { unfitFile } from './unfit-file.js'
 
-export interface RestoreOptions extends Bootstrap {
+export interface RestoreOptions extends BootstrapConfig {
   /** Default NAME.etcd. */
   dataDir?: string | undefined
   /** Default DATA/member/wal. */
@@ -53,7 +53,7 @@ export const restoreDefaults: RestoreOptions = {
   markCompacted: false,
 }
 
-interface RestoreParts {
+interface RestoreDeps {
   files: Files
   /** Default: nothing is told. */
   log?: Log
@@ -82,46 +82,47 @@ export function bumpProblem(options: RestoreOptions): string | undefined {
 export async function restoreSnapshot(
   file: string,
   options: RestoreOptions,
-  parts: RestoreParts,
+  deps: RestoreDeps,
 ): Promise<RestoredMember> {
   const problem = bumpProblem(options)
   if (problem !== undefined) throw new SnapshotError(problem)
-  const members = checkedMembers(options)
-  const own = members.find(({ name }) => name === options.name)
-  if (own === undefined) throw new SnapshotError(`no member ${options.name}`)
-  const place = await freePlace(options, parts.files)
-  await using source = await openSource(file, parts.files)
+  const members = parseInitialMembers(options)
+  const localMember = members.find(({ name }) => name === options.name)
+  if (localMember === undefined) throw new SnapshotError(`no member ${options.name}`)
+  const paths = await resolveTargetPaths(options, deps.files)
+  await using source = await openSource(file, deps.files)
   await checkHasDigest(file, source, options)
   const restored: RestoredMember = {
-    dataDir: place.dataDir,
-    walDir: place.walDir,
-    memberId: own.id,
+    dataDir: paths.dataDir,
+    walDir: paths.walDir,
+    memberId: localMember.id,
     clusterId: clusterId(members.map(({ id }) => id)),
     members,
   }
-  const { log = silentLog } = parts
-  log.info('restoring snapshot', logFields(file, place))
-  const sound = checkDigest(source, options, parts)
+  const { log = silentLog } = deps
+  log.info('restoring snapshot', logFields(file, paths))
+  const verified = checkDigest(source, options, deps)
   try {
-    await together(sound, write(file, restored, place, { ...options, sound }, parts))
+    await awaitBoth(verified, writeDataDir(file, restored, paths, { ...options, verified }, deps))
   } catch (thrown) {
-    const error = firstError(thrown)
-    await removeUnfinished(place, parts.files)
+    const error = originalError(thrown)
+    await removeUnfinished(paths, deps.files)
     // It says of a damaged file what etcd's tools say, whichever page shows the damage first.
-    await sound
-    const isOfSystem = error instanceof Error && 'code' in error && typeof error.code === 'string'
-    if (!isOfSystem || error instanceof SnapshotError) throw error
-    const reason = systemReason('write', place.dataDir, error)
+    await verified
+    const isSystemError =
+      error instanceof Error && 'code' in error && typeof error.code === 'string'
+    if (!isSystemError || error instanceof SnapshotError) throw error
+    const reason = formatSystemError('write', paths.dataDir, error)
     throw new SnapshotError(`could not restore ${file} (${reason})`, { cause: error })
   }
   for (const { id, peerUrls } of members) {
     log.info('added member', {
-      'cluster-id': memberHex(restored.clusterId),
-      'added-peer-id': memberHex(id),
+      'cluster-id': formatMemberHex(restored.clusterId),
+      'added-peer-id': formatMemberHex(id),
       'added-peer-peer-urls': peerUrls,
     })
   }
-  log.info('restored snapshot', logFields(file, place))
+  log.info('restored snapshot', logFields(file, paths))
   return restored
 }
 
@@ -133,7 +134,7 @@ interface RestorePaths {
   readonly hadDataDir: boolean
 }
 
-function checkedMembers(options: RestoreOptions): MemberRecord[] {
+function parseInitialMembers(options: RestoreOptions): MemberRecord[] {
   try {
     return initialMembers(options)
   } catch (error) {
@@ -142,11 +143,12 @@ function checkedMembers(options: RestoreOptions): MemberRecord[] {
   }
 }
 
-async function freePlace(options: RestoreOptions, files: Files): Promise<RestorePaths> {
+async function resolveTargetPaths(options: RestoreOptions, files: Files): Promise<RestorePaths> {
   const dataDir = options.dataDir || `${options.name}.etcd`
   const walDir = options.walDir || path.join(dataDir, 'member', 'wal')
-  const names = await namesIn(dataDir, files)
-  if (names !== undefined && names.length > 0) throw new SnapshotError(notFree(dataDir))
+  const names = await listIfExists(dataDir, files)
+  if (names !== undefined && names.length > 0)
+    throw new SnapshotError(dataDirNotEmptyMessage(dataDir))
   if (options.walDir && (await files.exists(walDir))) {
     throw new SnapshotError(`wal-dir "${walDir}" exists`)
   }
@@ -172,15 +174,16 @@ const logFields = (file: string, paths: RestorePaths): RestoreLogJson => ({
 })
 
 /** Undefined when there is no such directory. */
-async function namesIn(dir: string, files: Files): Promise<string[] | undefined> {
+async function listIfExists(dir: string, files: Files): Promise<string[] | undefined> {
   try {
     return (await files.exists(dir)) ? await files.list(dir) : undefined
   } catch (error) {
-    throw new SnapshotError(notFree(dir), { cause: error })
+    throw new SnapshotError(dataDirNotEmptyMessage(dir), { cause: error })
   }
 }
 
-const notFree = (dataDir: string): string => `data-dir "${dataDir}" not empty or could not be read`
+const dataDirNotEmptyMessage = (dataDir: string): string =>
+  `data-dir "${dataDir}" not empty or could not be read`
 
 async function checkHasDigest(
   file: string,
@@ -188,19 +191,19 @@ async function checkHasDigest(
   { skipHashCheck }: RestoreOptions,
 ): Promise<void> {
   if (skipHashCheck || hasDigest(await source.size())) return
-  const hint = await unfitFile(file, source)
+  const hint = await diagnoseFile(file, source)
   throw new SnapshotError('snapshot missing hash but --skip-hash-check=false', { hint })
 }
 
 async function checkDigest(
   source: FileHandle,
   { skipHashCheck }: RestoreOptions,
-  { signal }: RestoreParts,
+  { signal }: RestoreDeps,
 ): Promise<void> {
   if (skipHashCheck) return
   const { stored, computed } = await readDigest(source, { signal })
   if (stored !== undefined && !stored.equals(computed)) {
-    throw new SnapshotError(digestMismatch(stored, computed))
+    throw new SnapshotError(digestMismatchMessage(stored, computed))
   }
 }
 
@@ -208,27 +211,32 @@ async function openSource(file: string, files: Files): Promise<FileHandle> {
   try {
     return await files.open(file, 'read')
   } catch (error) {
-    throw new SnapshotError(systemReason('open', file, error), { cause: error })
+    throw new SnapshotError(formatSystemError('open', file, error), { cause: error })
   }
 }
 
-async function write(
+async function writeDataDir(
   file: string,
   { memberId, clusterId: cluster, members }: RestoredMember,
   { dataDir, snapDir, walDir }: RestorePaths,
-  { bumpRevision, sound }: RestoreOptions & { sound: Promise<void> },
-  { files, log = silentLog, progress, signal }: RestoreParts,
+  { bumpRevision, verified }: RestoreOptions & { verified: Promise<void> },
+  { files, log = silentLog, progress, signal }: RestoreDeps,
 ): Promise<void> {
   await files.makeDir(snapDir)
   const raft = { index: members.length, term: 1 }
-  const rebuilt = { members, raft, bumpRevision, sound, progress, signal }
-  await rebuildDatabase(file, path.join(snapDir, 'db'), rebuilt, files)
+  const dbFile = path.join(snapDir, 'db')
+  await rebuildDatabase(
+    file,
+    dbFile,
+    { members, raft, bumpRevision, verified, progress, signal },
+    files,
+  )
   const wal = await createWal(walDir, { nodeId: memberId, clusterId: cluster }, { files, log })
   try {
     const [first] = members
     const vote = first?.id ?? memberId
-    await wal.save({ term: raft.term, vote, commit: raft.index }, firstEntries(members), true)
-    const confState = votersOnly(members)
+    await wal.save({ term: raft.term, vote, commit: raft.index }, bootstrapEntries(members), true)
+    const confState = confStateOfVoters(members)
     const tree = { members: members.map(withoutName), removed: [] }
     await writeSnapFile(snapDir, { ...raft, confState, tree }, { files })
     await wal.saveSnapshot({ ...raft, confState })
@@ -239,14 +247,14 @@ async function write(
   for (const dir of [...dirs, path.dirname(path.resolve(dataDir))]) await files.syncDir(dir)
 }
 
-const votersOnly = (members: readonly MemberRecord[]): ConfState =>
+const confStateOfVoters = (members: readonly MemberRecord[]): ConfState =>
   ConfState.fromPartial({ voters: members.map(({ id }) => id) })
 
 /** A member publishes its name itself, when it starts. */
 const withoutName = ({ id, peerUrls, isLearner }: MemberRecord) => ({ id, peerUrls, isLearner })
 
-async function removeUnfinished(place: RestorePaths, files: Files): Promise<void> {
-  const { dataDir, walDir, hadDataDir } = place
+async function removeUnfinished(paths: RestorePaths, files: Files): Promise<void> {
+  const { dataDir, walDir, hadDataDir } = paths
   await files.remove(hadDataDir ? path.join(dataDir, 'member') : dataDir)
   // Nothing was there before, or freePlace() would have refused.
   await files.remove(walDir)

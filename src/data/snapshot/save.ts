@@ -3,8 +3,8 @@
 // snapshot.
 import path from 'node:path'
 import type { FileHandle, Files } from '../../platform/files.js'
-import { firstError, systemReason } from '../../platform/system-error.js'
-import { digestMismatch, RunningDigest } from './digest.js'
+import { formatSystemError, originalError } from '../../platform/system-error.js'
+import { digestMismatchMessage, StreamingDigest } from './digest.js'
 import { SnapshotError } from './errors.js'
 
 /** The part of Maintenance.Snapshot's answer that counts here. */
@@ -39,7 +39,7 @@ export interface SaveOptions {
 }
 
 /** Blobs have 32 KiB at most; a write should be worth its call. */
-const writeSize = 1024 * 1024
+const writeBytes = 1024 * 1024
 
 /**
  * Stores the stream in a file, or hands it to a target as it comes. An error of the stream itself
@@ -50,74 +50,77 @@ export async function saveSnapshot(
   target: string | SnapshotTarget,
   options: SaveOptions,
 ): Promise<SavedSnapshot> {
-  if (typeof target !== 'string') return receive(blobs, target, options)
+  if (typeof target !== 'string') return receiveSnapshot(blobs, target, options)
   const { files } = options
-  const part = `${target}.part`
-  const handle = await openPart(files, part)
+  const partFile = `${target}.part`
+  const handle = await openPartFile(files, partFile)
   try {
-    const saved = await receiveInto(handle, part, blobs, options)
-    await attempt(files.rename(part, target), (error) => {
-      const reason = systemReason('rename', `${part} ${target}`, error)
-      return `could not rename ${part} to ${target} (${reason})`
+    const result = await receiveToFile(handle, partFile, blobs, options)
+    await wrapErrors(files.rename(partFile, target), (error) => {
+      const reason = formatSystemError('rename', `${partFile} ${target}`, error)
+      return `could not rename ${partFile} to ${target} (${reason})`
     })
     await files.syncDir(path.dirname(target))
-    return saved
+    return result
   } catch (error) {
-    await files.remove(part)
-    throw firstError(error)
+    await files.remove(partFile)
+    throw originalError(error)
   }
 }
 
 /** What a failed attempt left behind is written over, never anything but a file. */
-async function openPart(files: Files, part: string): Promise<FileHandle> {
-  const opened = files.open(part, 'create').catch(async (error: NodeJS.ErrnoException) => {
+async function openPartFile(files: Files, partFile: string): Promise<FileHandle> {
+  const opened = files.open(partFile, 'create').catch(async (error: NodeJS.ErrnoException) => {
     if (error.code !== 'EEXIST') throw error
-    const handle = await files.open(part, 'write')
+    const handle = await files.open(partFile, 'write')
     await handle.truncate(0)
     return handle
   })
-  return attempt(opened, (error) => `could not open ${part} (${systemReason('open', part, error)})`)
+  return wrapErrors(
+    opened,
+    (error) => `could not open ${partFile} (${formatSystemError('open', partFile, error)})`,
+  )
 }
 
-async function receiveInto(
+async function receiveToFile(
   opened: FileHandle,
-  part: string,
+  partFile: string,
   blobs: AsyncIterable<SnapshotBlob>,
   options: SaveOptions,
 ): Promise<SavedSnapshot> {
   await using handle = opened
-  const writer = new BatchWriter(handle, part)
+  const writer = new BatchWriter(handle, partFile)
   try {
-    const saved = await receive(blobs, writer, options)
+    const result = await receiveSnapshot(blobs, writer, options)
     await writer.flush()
-    const what = (error: unknown) =>
-      `could not fsync snapshot: ${systemReason('sync', part, error)}`
-    await attempt(handle.sync(), what)
-    return saved
+    const formatError = (error: unknown) =>
+      `could not fsync snapshot: ${formatSystemError('sync', partFile, error)}`
+    await wrapErrors(handle.sync(), formatError)
+    return result
   } finally {
     await writer.idle()
   }
 }
 
 /** Hands a stream on and checks it against the digest at its end. */
-export async function receive(
+export async function receiveSnapshot(
   blobs: AsyncIterable<SnapshotBlob>,
   target: SnapshotTarget,
   { progress }: Pick<SaveOptions, 'progress'> = {},
 ): Promise<SavedSnapshot> {
-  const digest = new RunningDigest()
+  const digest = new StreamingDigest()
   let version = ''
-  for await (const { blob, remaining_bytes, version: named } of blobs) {
+  for await (const { blob, remaining_bytes, version: blobVersion } of blobs) {
     digest.update(blob)
     await target.write(blob)
-    if (named !== '') version = named
+    if (blobVersion !== '') version = blobVersion
     progress?.({ receivedBytes: digest.sizeBytes, remainingBytes: Number(remaining_bytes) })
   }
   const { computed, stored } = digest.end()
   if (stored === undefined) {
     throw new SnapshotError(`sha256 checksum not found [bytes: ${digest.sizeBytes}]`)
   }
-  if (!stored.equals(computed)) throw new SnapshotError(digestMismatch(stored, computed))
+  if (!stored.equals(computed)) throw new SnapshotError(digestMismatchMessage(stored, computed))
   return { sizeBytes: digest.sizeBytes, version }
 }
 
@@ -125,10 +128,10 @@ export async function receive(
 class BatchWriter implements SnapshotTarget {
   readonly #handle: FileHandle
   readonly #file: string
-  #batch = Buffer.allocUnsafeSlow(writeSize)
+  #batch = Buffer.allocUnsafeSlow(writeBytes)
   #batchBytes = 0
   /** Is being written, or was. */
-  #other = Buffer.allocUnsafeSlow(writeSize)
+  #spareBatch = Buffer.allocUnsafeSlow(writeBytes)
   #position = 0
   #writing: Promise<void> = Promise.resolve()
 
@@ -139,17 +142,17 @@ class BatchWriter implements SnapshotTarget {
 
   async write(data: Uint8Array): Promise<void> {
     for (let at = 0; at < data.length; ) {
-      const part = data.subarray(at, at + writeSize - this.#batchBytes)
-      this.#batch.set(part, this.#batchBytes)
-      this.#batchBytes += part.length
-      at += part.length
-      if (this.#batchBytes === writeSize) await this.#begin()
+      const chunk = data.subarray(at, at + writeBytes - this.#batchBytes)
+      this.#batch.set(chunk, this.#batchBytes)
+      this.#batchBytes += chunk.length
+      at += chunk.length
+      if (this.#batchBytes === writeBytes) await this.#startWrite()
     }
   }
 
   /** Returns when everything is written. */
   async flush(): Promise<void> {
-    await this.#begin()
+    await this.#startWrite()
     await this.#writing
   }
 
@@ -158,22 +161,25 @@ class BatchWriter implements SnapshotTarget {
     await this.#writing.catch(() => {})
   }
 
-  async #begin(): Promise<void> {
+  async #startWrite(): Promise<void> {
     await this.#writing
     const [batch, position] = [this.#batch.subarray(0, this.#batchBytes), this.#position]
-    ;[this.#batch, this.#other] = [this.#other, this.#batch]
+    ;[this.#batch, this.#spareBatch] = [this.#spareBatch, this.#batch]
     this.#position += this.#batchBytes
     this.#batchBytes = 0
-    const what = (error: unknown) =>
-      `could not write snapshot: ${systemReason('write', this.#file, error)}`
-    this.#writing = attempt(this.#handle.write([batch], position), what)
+    const formatError = (error: unknown) =>
+      `could not write snapshot: ${formatSystemError('write', this.#file, error)}`
+    this.#writing = wrapErrors(this.#handle.write([batch], position), formatError)
     this.#writing.catch(() => {}) // Seen by the next await of it.
   }
 }
 
-async function attempt<T>(work: Promise<T>, message: (error: unknown) => string): Promise<T> {
+async function wrapErrors<T>(
+  operation: Promise<T>,
+  message: (error: unknown) => string,
+): Promise<T> {
   try {
-    return await work
+    return await operation
   } catch (error) {
     throw new SnapshotError(message(error), { cause: error })
   }

@@ -6,13 +6,13 @@
 import type { Files } from '../../platform/files.js'
 import { silentLog } from '../../platform/log.js'
 import type { Random } from '../../platform/random.js'
-import { collect } from '../../storage/apply/restore.js'
-import { defaultCost, PasswordError, Passwords } from '../../storage/auth/password.js'
+import { decodeBucket } from '../../storage/apply/restore.js'
+import { defaultCost, PasswordError, PasswordHasher } from '../../storage/auth/password.js'
 import { decodeMember, decodeUser, encodeUser, type MemberRecord } from '../../storage/schema.js'
-import { readLog } from '../../storage/wal/reader.js'
+import { readWal } from '../../storage/wal/reader.js'
 import { SnapshotError } from './errors.js'
-import { loggedRequests } from './member-records.js'
-import { rewrite, type StoppedMemberParts, withDatabase } from './stopped-member.js'
+import { readUnappliedRequests } from './member-records.js'
+import { rewriteDatabase, type StoppedMemberDeps, withLockedDatabase } from './stopped-member.js'
 
 interface PasswordChange {
   user: string
@@ -21,30 +21,30 @@ interface PasswordChange {
   walDir?: string | undefined
 }
 
-interface PasswordChanged {
+interface SetPasswordResult {
   memberCount: number
   /** Undefined where the log does not say which member this is. */
-  own: MemberRecord | undefined
+  localMember: MemberRecord | undefined
 }
 
 /** Throws SnapshotError, DataDirError for a member that runs, CorruptionError for damage. */
 export async function setPassword(
   dataDir: string,
   { user, password, walDir = `${dataDir}/member/wal` }: PasswordChange,
-  parts: StoppedMemberParts & { random: Random },
-): Promise<PasswordChanged> {
-  const { files, random } = parts
-  return withDatabase(dataDir, parts, async (database) => {
+  deps: StoppedMemberDeps & { random: Random },
+): Promise<SetPasswordResult> {
+  const { files, random } = deps
+  return withLockedDatabase(dataDir, deps, async (database) => {
     const key = Buffer.from(user)
-    await checkLogThere(walDir, files)
-    const requests = await loggedRequests(walDir, database, files)
-    const isLater = requests.some(({ request }) => {
+    await checkWalExists(walDir, files)
+    const requests = await readUnappliedRequests(walDir, database, files)
+    const hasPendingChange = requests.some(({ request }) => {
       const { auth_user_add: added, auth_user_change_password: changed } = request
       return (
         added?.name === user || changed?.name === user || request.auth_user_delete?.name === user
       )
     })
-    if (isLater) {
+    if (hasPendingChange) {
       throw new SnapshotError(
         `the log of ${dataDir} changes user ${user} once more when the member starts; ` +
           'start it, stop it in the ordinary way, and try again',
@@ -53,19 +53,19 @@ export async function setPassword(
     const stored = await database.get('authUsers', key)
     const record = stored && decodeUser(Buffer.from(stored))
     if (record === undefined) throw new SnapshotError(`there is no user ${user} in ${dataDir}`)
-    const hash = await hashOf(password, random)
+    const hash = await hashPassword(password, random)
     const value = encodeUser({ ...record, password: Buffer.from(hash), options: undefined })
-    await rewrite(database, parts, {
+    await rewriteDatabase(database, deps, {
       authUsers: (items) => items.map((item) => (key.equals(item.key) ? { key, value } : item)),
     })
-    const members = await collect(database, 'members', (item) => decodeMember(`${item.value}`))
-    const id = await ownId(walDir, parts)
-    return { memberCount: members.length, own: members.find((member) => member.id === id) }
+    const members = await decodeBucket(database, 'members', (item) => decodeMember(`${item.value}`))
+    const id = await readMemberId(walDir, deps)
+    return { memberCount: members.length, localMember: members.find((member) => member.id === id) }
   })
 }
 
 /** The log may change the user once more. */
-async function checkLogThere(walDir: string, files: Files): Promise<void> {
+async function checkWalExists(walDir: string, files: Files): Promise<void> {
   const names = (await files.exists(walDir)) ? await files.list(walDir) : []
   if (names.some((name) => name.endsWith('.wal'))) return
   throw new SnapshotError(
@@ -73,14 +73,14 @@ async function checkLogThere(walDir: string, files: Files): Promise<void> {
   )
 }
 
-async function hashOf(password: string, random: Random): Promise<string> {
+async function hashPassword(password: string, random: Random): Promise<string> {
   try {
-    return await new Passwords(defaultCost, random).hash(password)
+    return await new PasswordHasher(defaultCost, random).hash(password)
   } catch (error) {
     if (!(error instanceof PasswordError)) throw error
     throw new SnapshotError(error.message, { cause: error })
   }
 }
 
-const ownId = async (walDir: string, { files }: StoppedMemberParts): Promise<bigint> =>
-  (await readLog(walDir, undefined, { files, log: silentLog })).metadata.nodeId
+const readMemberId = async (walDir: string, { files }: StoppedMemberDeps): Promise<bigint> =>
+  (await readWal(walDir, undefined, { files, log: silentLog })).metadata.nodeId

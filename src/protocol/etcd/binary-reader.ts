@@ -3,8 +3,8 @@
 // objects before it reads the first byte, and numbers of 64 bits by way of a bigint.
 import { readVarint, readVarint64, varintEnd } from './varint.js'
 
-const groupStart = 3
-const groupEnd = 4
+const startGroupWireType = 3
+const endGroupWireType = 4
 
 export class BinaryReader {
   readonly buf: Buffer
@@ -30,7 +30,7 @@ export class BinaryReader {
       this.pos += 2
       return (first & 0x7f) | (second << 7)
     }
-    return this.long()
+    return this.readLongUint32()
   }
 
   int32(): number {
@@ -39,7 +39,7 @@ export class BinaryReader {
 
   bool(): boolean {
     const from = this.pos
-    this.pos = this.end()
+    this.pos = this.findVarintEnd()
     for (let at = from; at < this.pos; at++)
       if (((this.buf[at] as number) & 0x7f) !== 0) return true
     return false
@@ -47,7 +47,7 @@ export class BinaryReader {
 
   int64(): bigint {
     const from = this.pos
-    this.pos = this.end()
+    this.pos = this.findVarintEnd()
     return readVarint64(this.buf, from, this.pos)
   }
 
@@ -56,28 +56,28 @@ export class BinaryReader {
   }
 
   int64Text(): string {
-    return String(this.smallEnough() ?? this.int64())
+    return String(this.tryReadSafeInteger() ?? this.int64())
   }
 
   uint64Text(): string {
-    return String(this.smallEnough() ?? this.uint64())
+    return String(this.tryReadSafeInteger() ?? this.uint64())
   }
 
   /** Of 64 bits. @throws Error for one that is negative, or that a number cannot hold exactly. */
   safeInteger(): number {
-    const value = this.smallEnough()
+    const value = this.tryReadSafeInteger()
     if (value === undefined) throw new Error('a number that is negative or above 2^53')
     return value
   }
 
   /** A view of what is read. */
   bytes(): Buffer {
-    const from = this.jump()
+    const from = this.skipDelimited()
     return this.buf.subarray(from, this.pos)
   }
 
   string(): string {
-    const from = this.jump()
+    const from = this.skipDelimited()
     return this.buf.toString('utf8', from, this.pos)
   }
 
@@ -86,11 +86,11 @@ export class BinaryReader {
    * a limit is for those who let messages in, as what is in the log has to be read.
    */
   skip(wireType: number): void {
-    if (wireType === 0) this.pos = this.end()
+    if (wireType === 0) this.pos = this.findVarintEnd()
     else if (wireType === 1) this.pos += 8
-    else if (wireType === 2) this.jump()
+    else if (wireType === 2) this.skipDelimited()
     else if (wireType === 5) this.pos += 4
-    else if (wireType === groupStart) this.skipGroup()
+    else if (wireType === startGroupWireType) this.skipGroup()
     else throw new Error(`cant skip wire type ${wireType}`)
     this.assertBounds()
   }
@@ -98,13 +98,13 @@ export class BinaryReader {
   private skipGroup(): void {
     for (;;) {
       const wireType = this.uint32() & 7
-      if (wireType === groupEnd) return
+      if (wireType === endGroupWireType) return
       this.skip(wireType)
     }
   }
 
   /** Behind a length and what it counts; returns where that begins. */
-  private jump(): number {
+  private skipDelimited(): number {
     const length = this.uint32()
     const from = this.pos
     this.pos = from + length
@@ -113,17 +113,17 @@ export class BinaryReader {
   }
 
   /** Undefined, and not read: it is too large to be exact, or negative. */
-  private smallEnough(): number | undefined {
-    const end = this.end()
+  private tryReadSafeInteger(): number | undefined {
+    const end = this.findVarintEnd()
     const value = readVarint(this.buf, this.pos, end)
     if (!Number.isSafeInteger(value)) return undefined
     this.pos = end
     return value
   }
 
-  private long(): number {
+  private readLongUint32(): number {
     const from = this.pos
-    this.pos = this.end()
+    this.pos = this.findVarintEnd()
     let value = 0
     for (let at = from, shift = 0; at < this.pos && shift < 32; at++, shift += 7) {
       value |= ((this.buf[at] as number) & 0x7f) << shift
@@ -131,7 +131,7 @@ export class BinaryReader {
     return value >>> 0
   }
 
-  private end(): number {
+  private findVarintEnd(): number {
     const end = varintEnd(this.buf, this.pos, this.len)
     if (end < 0) throw new Error('invalid varint')
     return end

@@ -1,33 +1,34 @@
 // change.ts: an event of a watch, read in place from the bytes of its Event.
-import { type Change, Pair } from './pair.js'
-import { type FieldSpan, fieldAt } from './wire.js'
+import { type Change, KeyValueView } from './key-value-view.js'
+import { type FieldSpan, locateField } from './wire.js'
 
 const eventTag = { type: 0x08, kv: 0x12, previous: 0x1a } as const
-const deletion = 1
+const deleteEventType = 1
 
 /** Throws RangeError for bytes that are no Event. */
-export function changeIn(message: Buffer, from: number, to: number): Change {
+export function parseChange(message: Buffer, from: number, to: number): Change {
   const field: FieldSpan = { tag: 0, from: 0, to: 0 }
   let isDeletion = false
-  let pair: Pair | undefined
-  let previous: Pair | undefined
+  let kv: KeyValueView | undefined
+  let previous: KeyValueView | undefined
   for (let at = from; at < to; at = field.to) {
-    fieldAt(message, at, to, field)
-    if (field.tag === eventTag.type) isDeletion = message[field.from] === deletion
-    else if (field.tag === eventTag.kv) pair = new Pair(message, field.from, field.to)
-    else if (field.tag === eventTag.previous) previous = new Pair(message, field.from, field.to)
+    locateField(message, at, to, field)
+    if (field.tag === eventTag.type) isDeletion = message[field.from] === deleteEventType
+    else if (field.tag === eventTag.kv) kv = new KeyValueView(message, field.from, field.to)
+    else if (field.tag === eventTag.previous)
+      previous = new KeyValueView(message, field.from, field.to)
   }
-  return new EventChange(isDeletion, pair ?? new Pair(message, from, from), previous)
+  return new EventChange(isDeletion, kv ?? new KeyValueView(message, from, from), previous)
 }
 
 class EventChange implements Change {
   readonly isDeletion: boolean
-  readonly pair: Pair
-  readonly previous: Pair | undefined
+  readonly pair: KeyValueView
+  readonly previous: KeyValueView | undefined
 
-  constructor(isDeletion: boolean, pair: Pair, previous: Pair | undefined) {
+  constructor(isDeletion: boolean, kv: KeyValueView, previous: KeyValueView | undefined) {
     this.isDeletion = isDeletion
-    this.pair = pair
+    this.pair = kv
     this.previous = previous
   }
 

@@ -8,26 +8,27 @@ const nsPerMicro = 1_000n
 const nsPerMilli = 1_000_000n
 const nsPerSecond = 1_000_000_000n
 
-export function durationText(ns: bigint): string {
-  if (ns < 0n) return `-${durationText(-ns)}`
+export function formatGoDuration(ns: bigint): string {
+  if (ns < 0n) return `-${formatGoDuration(-ns)}`
   if (ns === 0n) return '0s'
   if (ns < nsPerMicro) return `${ns}ns`
-  if (ns < nsPerMilli) return `${decimal(ns, nsPerMicro)}µs`
-  if (ns < nsPerSecond) return `${decimal(ns, nsPerMilli)}ms`
+  if (ns < nsPerMilli) return `${formatDecimal(ns, nsPerMicro)}µs`
+  if (ns < nsPerSecond) return `${formatDecimal(ns, nsPerMilli)}ms`
   const minutes = ns / (60n * nsPerSecond)
-  const seconds = `${decimal(ns % (60n * nsPerSecond), nsPerSecond)}s`
+  const seconds = `${formatDecimal(ns % (60n * nsPerSecond), nsPerSecond)}s`
   if (minutes === 0n) return seconds
-  const rest = `${minutes % 60n}m${seconds}`
-  return minutes < 60n ? rest : `${minutes / 60n}h${rest}`
+  const minutesAndSeconds = `${minutes % 60n}m${seconds}`
+  return minutes < 60n ? minutesAndSeconds : `${minutes / 60n}h${minutesAndSeconds}`
 }
 
 /** The same for the milliseconds of a clock, which have fractions. */
-export const millisecondsText = (ms: number): string => durationText(BigInt(Math.round(ms * 1e6)))
+export const formatMilliseconds = (ms: number): string =>
+  formatGoDuration(BigInt(Math.round(ms * 1e6)))
 
 /** value / unit, where unit is a power of ten, without trailing zeros. */
-function decimal(value: bigint, unit: bigint): string {
-  const places = unit.toString().length - 1
-  const fraction = (value % unit).toString().padStart(places, '0').replace(/0+$/, '')
+function formatDecimal(value: bigint, unit: bigint): string {
+  const fractionDigits = unit.toString().length - 1
+  const fraction = (value % unit).toString().padStart(fractionDigits, '0').replace(/0+$/, '')
   return fraction === '' ? `${value / unit}` : `${value / unit}.${fraction}`
 }
 
@@ -55,19 +56,20 @@ export type ParsedDuration =
   | { readonly kind: 'unknownUnit'; readonly unit: string }
 
 /** Parses Go's grammar: an optional sign, then `0` or numbers with units: `1h30m` or `1.5s`. */
-export function parseDuration(text: string, units: DurationUnits): ParsedDuration {
-  let rest = text.replace(/^[+-]/, '')
-  if (rest === '0') return { kind: 'valid', ms: 0 }
+export function parseDuration(text: string, msPerUnit: DurationUnits): ParsedDuration {
+  let minutesAndSeconds = text.replace(/^[+-]/, '')
+  if (minutesAndSeconds === '0') return { kind: 'valid', ms: 0 }
   let ms = 0
   do {
-    const [part = '', number = '', unit = ''] = /^([0-9]*\.?[0-9]*)([^0-9.]*)/.exec(rest) ?? []
+    const [part = '', number = '', unit = ''] =
+      /^([0-9]*\.?[0-9]*)([^0-9.]*)/.exec(minutesAndSeconds) ?? []
     if (!/[0-9]/.test(number)) return { kind: 'invalid' }
     if (unit === '') return { kind: 'missingUnit' }
-    const scale = Object.hasOwn(units, unit) ? units[unit] : undefined
+    const scale = Object.hasOwn(msPerUnit, unit) ? msPerUnit[unit] : undefined
     if (scale === undefined) return { kind: 'unknownUnit', unit }
     ms += Number(number) * scale
-    rest = rest.slice(part.length)
-  } while (rest !== '')
+    minutesAndSeconds = minutesAndSeconds.slice(part.length)
+  } while (minutesAndSeconds !== '')
   return { kind: 'valid', ms: text.startsWith('-') ? -ms : ms }
 }
 
@@ -79,7 +81,7 @@ export function unsignedDurationMs(text: string): number | undefined {
 }
 
 /** Milliseconds, or text as in '30s' or '1h30m'. @throws TypeError */
-export function millisecondsOf(duration: number | string): number {
+export function toMilliseconds(duration: number | string): number {
   const ms = typeof duration === 'number' ? duration : unsignedDurationMs(String(duration))
   if (ms !== undefined) return ms
   throw new TypeError(`'${duration}' is not a duration; write milliseconds, or '30s', '1h30m'`)

@@ -11,7 +11,7 @@ const depthMax = 100
 export function parseJson(text: string): Json | undefined {
   const parser = new Parser(text)
   try {
-    return parser.document()
+    return parser.parseDocument()
   } catch (error) {
     if (error instanceof SyntaxError) return undefined
     throw error
@@ -23,14 +23,15 @@ export function parseJson(text: string): Json | undefined {
  * (Go guards output that ends up in HTML), so are the two line separators of Unicode, and what is
  * not valid text becomes \ufffd in letters.
  */
-export const jsonString = (text: string): string => `"${text.replace(special, escaped)}"`
+export const encodeJsonString = (text: string): string =>
+  `"${text.replace(charactersToEscape, escapeCharacter)}"`
 
 // A surrogate that is half of a pair is part of one code point under the u flag, so only a lone
 // one matches.
 // biome-ignore lint/suspicious/noControlCharactersInRegex: control characters are what is sought.
-const special = /[\u0000-\u001f"\\<>&\u2028\u2029\ud800-\udfff]/gu
+const charactersToEscape = /[\u0000-\u001f"\\<>&\u2028\u2029\ud800-\udfff]/gu
 
-function escaped(character: string): string {
+function escapeCharacter(character: string): string {
   const code = character.charCodeAt(0)
   if (code >= 0xd800 && code <= 0xdfff) return '\\ufffd'
   if (/["\\\b\f\n\r\t]/.test(character)) return JSON.stringify(character).slice(1, -1)
@@ -41,96 +42,96 @@ function escaped(character: string): string {
  * Tokens as sticky expressions: each matches at the cursor or not at all. What may stand inside a
  * string is left to JSON.parse, which throws a SyntaxError like the parser here.
  */
-const space = /[ \t\n\r]*/y
-const literal = /null|true|false/y
-const number = /-?(?:0|[1-9]\d*)(\.\d+)?([eE][+-]?\d+)?/y
-const string = /"[^"\\]*(?:\\.[^"\\]*)*"/y
+const whitespacePattern = /[ \t\n\r]*/y
+const literalPattern = /null|true|false/y
+const numberPattern = /-?(?:0|[1-9]\d*)(\.\d+)?([eE][+-]?\d+)?/y
+const stringPattern = /"[^"\\]*(?:\\.[^"\\]*)*"/y
 
 class Parser {
   readonly #text: string
-  #at = 0
+  #offset = 0
   #depth = 0
 
   constructor(text: string) {
     this.#text = text
   }
 
-  document(): Json {
-    const value = this.#value()
-    if (this.#at !== this.#text.length) throw new SyntaxError()
+  parseDocument(): Json {
+    const value = this.#parseValue()
+    if (this.#offset !== this.#text.length) throw new SyntaxError()
     return value
   }
 
-  #value(): Json {
-    this.#match(space)
-    const value = this.#bare()
-    this.#match(space)
+  #parseValue(): Json {
+    this.#match(whitespacePattern)
+    const value = this.#parseBareValue()
+    this.#match(whitespacePattern)
     return value
   }
 
-  #bare(): Json {
-    const first = this.#text[this.#at]
-    if (first === '{') return this.#nested(() => this.#object())
-    if (first === '[') return this.#nested(() => this.#array())
-    if (first === '"') return this.#string()
-    const word = this.#match(literal)
-    if (word !== undefined) return word[0] === 'null' ? null : word[0] === 'true'
-    const digits = this.#match(number)
+  #parseBareValue(): Json {
+    const first = this.#text[this.#offset]
+    if (first === '{') return this.#parseNested(() => this.#parseObject())
+    if (first === '[') return this.#parseNested(() => this.#parseArray())
+    if (first === '"') return this.#parseString()
+    const keyword = this.#match(literalPattern)
+    if (keyword !== undefined) return keyword[0] === 'null' ? null : keyword[0] === 'true'
+    const digits = this.#match(numberPattern)
     if (digits === undefined) throw new SyntaxError()
-    const isWhole = digits[1] === undefined && digits[2] === undefined
-    return isWhole ? BigInt(digits[0]) : Number(digits[0])
+    const isInteger = digits[1] === undefined && digits[2] === undefined
+    return isInteger ? BigInt(digits[0]) : Number(digits[0])
   }
 
-  #nested<T extends Json>(read: () => T): T {
+  #parseNested<T extends Json>(read: () => T): T {
     if (++this.#depth > depthMax) throw new SyntaxError()
-    this.#at++
+    this.#offset++
     const value = read()
     this.#depth--
     return value
   }
 
-  #object(): Map<string, Json> {
+  #parseObject(): Map<string, Json> {
     const members = new Map<string, Json>()
-    this.#match(space)
-    if (this.#skip('}')) return members
+    this.#match(whitespacePattern)
+    if (this.#consume('}')) return members
     do {
-      this.#match(space)
-      const name = this.#string()
-      this.#match(space)
-      if (!this.#skip(':')) throw new SyntaxError()
-      members.set(name, this.#value())
-    } while (this.#skip(','))
-    if (!this.#skip('}')) throw new SyntaxError()
+      this.#match(whitespacePattern)
+      const name = this.#parseString()
+      this.#match(whitespacePattern)
+      if (!this.#consume(':')) throw new SyntaxError()
+      members.set(name, this.#parseValue())
+    } while (this.#consume(','))
+    if (!this.#consume('}')) throw new SyntaxError()
     return members
   }
 
-  #array(): Json[] {
+  #parseArray(): Json[] {
     const elements: Json[] = []
-    this.#match(space)
-    if (this.#skip(']')) return elements
-    do elements.push(this.#value())
-    while (this.#skip(','))
-    if (!this.#skip(']')) throw new SyntaxError()
+    this.#match(whitespacePattern)
+    if (this.#consume(']')) return elements
+    do elements.push(this.#parseValue())
+    while (this.#consume(','))
+    if (!this.#consume(']')) throw new SyntaxError()
     return elements
   }
 
-  #string(): string {
-    const token = this.#match(string)
+  #parseString(): string {
+    const token = this.#match(stringPattern)
     if (token === undefined) throw new SyntaxError()
     return JSON.parse(token[0]) as string
   }
 
   #match(token: RegExp): RegExpExecArray | undefined {
-    token.lastIndex = this.#at
-    const found = token.exec(this.#text)
-    if (found === null) return undefined
-    this.#at = token.lastIndex
-    return found
+    token.lastIndex = this.#offset
+    const match = token.exec(this.#text)
+    if (match === null) return undefined
+    this.#offset = token.lastIndex
+    return match
   }
 
-  #skip(char: string): boolean {
-    if (this.#text[this.#at] !== char) return false
-    this.#at++
+  #consume(char: string): boolean {
+    if (this.#text[this.#offset] !== char) return false
+    this.#offset++
     return true
   }
 }

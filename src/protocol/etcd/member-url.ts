@@ -12,7 +12,7 @@
 // Escapes stand for bytes. So the functions below memberUrl() work on strings that have one
 // character for each byte.
 import { isIPv4, isIPv6 } from 'node:net'
-import { quoted } from './quote.js'
+import { quoteGoString } from './quote.js'
 
 export interface MemberUrl {
   readonly scheme: 'http' | 'https' | 'unix' | 'unixs'
@@ -30,106 +30,121 @@ export class MemberUrlError extends Error {
 }
 
 /** @throws MemberUrlError */
-export function memberUrl(typed: string): MemberUrl {
-  const url = typed.replace(outerBlanks, '')
-  const { scheme, place, path, written } = parsed(Buffer.from(url).toString('latin1'))
-  const hostPort = /^(\[[^[\]]*\]|[^:[\]]*):([^:[\]]*)$/.exec(place)
-  const isWeb = scheme === 'http' || scheme === 'https'
-  if (!isWeb && scheme !== 'unix' && scheme !== 'unixs') {
+export function parseMemberUrl(input: string): MemberUrl {
+  const url = input.replace(surroundingWhitespace, '')
+  const {
+    scheme,
+    hostPort: address,
+    path,
+    normalized,
+  } = parseUrl(Buffer.from(url).toString('latin1'))
+  const hostPortMatch = /^(\[[^[\]]*\]|[^:[\]]*):([^:[\]]*)$/.exec(address)
+  const isHttp = scheme === 'http' || scheme === 'https'
+  if (!isHttp && scheme !== 'unix' && scheme !== 'unixs') {
     throw new MemberUrlError(`URL scheme must be http, https, unix, or unixs: ${url}`)
   }
-  if (isWeb && hostPort === null) {
+  if (isHttp && hostPortMatch === null) {
     throw new MemberUrlError(`URL address does not have the form "host:port": ${url}`)
   }
-  if (isWeb && path !== '') throw new MemberUrlError(`URL must not contain a path: ${url}`)
-  const [, host = '', port = ''] = hostPort ?? []
-  return { scheme, text: textOf(written), host: textOf(host.replace(/^\[|\]$/g, '')), port }
+  if (isHttp && path !== '') throw new MemberUrlError(`URL must not contain a path: ${url}`)
+  const [, host = '', port = ''] = hostPortMatch ?? []
+  return {
+    scheme,
+    text: latin1ToUtf8(normalized),
+    host: latin1ToUtf8(host.replace(/^\[|\]$/g, '')),
+    port,
+  }
 }
 
-const outerBlanks = /^\p{White_Space}+|\p{White_Space}+$/gu
+const surroundingWhitespace = /^\p{White_Space}+|\p{White_Space}+$/gu
 
-const textOf = (bytes: string): string => Buffer.from(bytes, 'latin1').toString()
+const latin1ToUtf8 = (bytes: string): string => Buffer.from(bytes, 'latin1').toString()
 
-const goQuote = (bytes: string): string => quoted(Buffer.from(bytes, 'latin1'))
+const goQuote = (bytes: string): string => quoteGoString(Buffer.from(bytes, 'latin1'))
 
-interface Parsed {
+interface ParsedUrl {
   scheme: string
   /** Host and port, decoded. */
-  place: string
+  hostPort: string
   path: string
   /** The whole URL, each part escaped as Go escapes it. */
-  written: string
+  normalized: string
 }
 
 /** Why a part is malformed; parsed() says of which URL. */
-class PartError extends Error {}
+class UrlPartError extends Error {}
 
-function parsed(url: string): Parsed {
-  const [whole, fragment] = cut(url, '#')
-  let at = whole
+function parseUrl(url: string): ParsedUrl {
+  const [base, fragment] = cut(url, '#')
+  let urlForError = base
   try {
-    const parts = withoutFragment(whole)
-    at = url
-    const end = fragment ? `#${rewritten(fragment, plain.fragment)}` : ''
-    return { ...parts, written: parts.written + end }
+    const parts = parseWithoutFragment(base)
+    urlForError = url
+    const suffix = fragment ? `#${normalizeComponent(fragment, plain.fragment)}` : ''
+    return { ...parts, normalized: parts.normalized + suffix }
   } catch (error) {
-    if (!(error instanceof PartError)) throw error
-    throw new MemberUrlError(`parse ${goQuote(at)}: ${error.message}`)
+    if (!(error instanceof UrlPartError)) throw error
+    throw new MemberUrlError(`parse ${goQuote(urlForError)}: ${error.message}`)
   }
 }
 
-function withoutFragment(url: string): Parsed {
-  if (/[^ -~\x80-\xff]/.test(url)) throw new PartError('net/url: invalid control character in URL')
-  if (url.startsWith(':')) throw new PartError('missing protocol scheme')
-  const [, given = '', rest = url] = /^([a-z][a-z0-9+.-]*):(.*)$/is.exec(url) ?? []
-  const scheme = given.toLowerCase()
-  const [before, query] = cut(rest, '?')
-  const end = query === undefined ? '' : `?${query}`
-  if (!before.startsWith('/')) {
+function parseWithoutFragment(url: string): ParsedUrl {
+  if (/[^ -~\x80-\xff]/.test(url))
+    throw new UrlPartError('net/url: invalid control character in URL')
+  if (url.startsWith(':')) throw new UrlPartError('missing protocol scheme')
+  const [, rawScheme = '', rest = url] = /^([a-z][a-z0-9+.-]*):(.*)$/is.exec(url) ?? []
+  const scheme = rawScheme.toLowerCase()
+  const [beforeQuery, query] = cut(rest, '?')
+  const suffix = query === undefined ? '' : `?${query}`
+  if (!beforeQuery.startsWith('/')) {
     // Go takes any text behind a scheme; it names no host.
-    if (scheme !== '') return { scheme, place: '', path: '', written: `${scheme}:${before}${end}` }
-    if (/^[^/]*:/.test(before)) {
-      throw new PartError('first path segment in URL cannot contain colon')
+    if (scheme !== '')
+      return { scheme, hostPort: '', path: '', normalized: `${scheme}:${beforeQuery}${suffix}` }
+    if (/^[^/]*:/.test(beforeQuery)) {
+      throw new UrlPartError('first path segment in URL cannot contain colon')
     }
   }
-  const [, authority, path = before] = /^\/\/([^/]*)(.*)$/s.exec(before) ?? []
+  const [, authority, path = beforeQuery] = /^\/\/([^/]*)(.*)$/s.exec(beforeQuery) ?? []
   const [, user, host = ''] = /^(?:(.*)@)?(.*)$/s.exec(authority ?? '') ?? []
-  const place = decodedPlace(host, scheme)
+  const hostPort = decodeHostPort(host, scheme)
   const address =
-    (user === undefined ? '' : `${rewrittenUser(user)}@`) +
-    escaped(place, plain.host) +
-    rewritten(path, plain.path)
+    (user === undefined ? '' : `${normalizeUserinfo(user)}@`) +
+    percentEncode(hostPort, plain.host) +
+    normalizeComponent(path, plain.path)
   const slashes = authority === undefined || address === '' ? '' : '//'
-  return { scheme, place, path, written: `${scheme}:${slashes}${address}${end}` }
+  return { scheme, hostPort, path, normalized: `${scheme}:${slashes}${address}${suffix}` }
 }
 
 /** The text before and after the first `mark`; the latter is undefined without one. */
-function cut(text: string, mark: string): [string, string | undefined] {
-  const at = text.indexOf(mark)
-  return at < 0 ? [text, undefined] : [text.slice(0, at), text.slice(at + 1)]
+function cut(text: string, separator: string): [string, string | undefined] {
+  const index = text.indexOf(separator)
+  return index < 0 ? [text, undefined] : [text.slice(0, index), text.slice(index + 1)]
 }
 
-function decodedPlace(place: string, scheme: string): string {
-  const open = place.lastIndexOf('[')
-  const close = place.lastIndexOf(']')
-  if (open > 0) throw new PartError('invalid IP-literal')
-  if (open === 0 && close < 0) throw new PartError("missing ']' in host")
+function decodeHostPort(hostPort: string, scheme: string): string {
+  const open = hostPort.lastIndexOf('[')
+  const close = hostPort.lastIndexOf(']')
+  if (open > 0) throw new UrlPartError('invalid IP-literal')
+  if (open === 0 && close < 0) throw new UrlPartError("missing ']' in host")
   // Hosts of databases have colons, and Go lets them pass where nothing else is said about them.
   const isStrict = scheme === 'http' || scheme === 'https'
-  const colon = isStrict ? place.indexOf(':') : place.lastIndexOf(':')
-  const port = open === 0 ? place.slice(close + 1) : colon < 0 ? '' : place.slice(colon)
-  if (!/^(:[0-9]*)?$/.test(port)) throw new PartError(`invalid port ${goQuote(port)} after host`)
-  return open === 0 ? `[${decodedAddress(place.slice(1, close))}]${port}` : decodedHost(place)
+  const colon = isStrict ? hostPort.indexOf(':') : hostPort.lastIndexOf(':')
+  const port = open === 0 ? hostPort.slice(close + 1) : colon < 0 ? '' : hostPort.slice(colon)
+  if (!/^(:[0-9]*)?$/.test(port)) throw new UrlPartError(`invalid port ${goQuote(port)} after host`)
+  return open === 0 ? `[${decodeIpLiteral(hostPort.slice(1, close))}]${port}` : decodeHost(hostPort)
 }
 
 /** What stands between brackets: an IPv6 address and perhaps, behind `%25`, a zone. */
-function decodedAddress(text: string): string {
-  const at = text.indexOf('%25')
-  const address = decodedHost(at < 0 ? text : text.slice(0, at))
-  const zone = at < 0 ? '' : decoded(text.slice(at), { escapes: zoneEscapes, plain: plain.host })
+function decodeIpLiteral(text: string): string {
+  const zoneIndex = text.indexOf('%25')
+  const address = decodeHost(zoneIndex < 0 ? text : text.slice(0, zoneIndex))
+  const zone =
+    zoneIndex < 0
+      ? ''
+      : percentDecode(text.slice(zoneIndex), { escapes: zoneEscapes, plain: plain.host })
   if (isIPv6(address) && zone !== '%') return address + zone
-  if (isIPv4(address)) throw new PartError('invalid IP-literal')
-  throw new PartError(`invalid host: ParseAddr(${goQuote(address + zone)}): unable to parse IP`)
+  if (isIPv4(address)) throw new UrlPartError('invalid IP-literal')
+  throw new UrlPartError(`invalid host: ParseAddr(${goQuote(address + zone)}): unable to parse IP`)
 }
 
 /** Characters that a part may have without an escape, and that Go writes without one. */
@@ -142,24 +157,27 @@ const plain = {
 
 const zoneEscapes = /[% \w.~!$&'()*+,;=:[\]<>"-]/
 
-const decodedHost = (text: string): string =>
-  decoded(text, { escapes: /[%\x80-\xff]/, plain: plain.host })
+const decodeHost = (text: string): string =>
+  percentDecode(text, { escapes: /[%\x80-\xff]/, plain: plain.host })
 
 /** `escapes`: what escapes may stand for. `plain`: which ASCII characters may stand as they are. */
-function decoded(text: string, { escapes = /^/, plain = /^/ } = {}): string {
-  return text.replace(/%([0-9a-f]{2})?|[^%]/gis, (found, hex: string | undefined, at: number) => {
-    const character = hex === undefined ? found : String.fromCharCode(Number.parseInt(hex, 16))
-    if (found === '%' || (hex !== undefined && !escapes.test(character))) {
-      throw new PartError(`invalid URL escape ${goQuote(text.slice(at, at + 3))}`)
-    }
-    if (hex === undefined && found < '\x80' && !plain.test(found)) {
-      throw new PartError(`invalid character ${goQuote(found)} in host name`)
-    }
-    return character
-  })
+function percentDecode(text: string, { escapes = /^/, plain = /^/ } = {}): string {
+  return text.replace(
+    /%([0-9a-f]{2})?|[^%]/gis,
+    (match, hex: string | undefined, index: number) => {
+      const character = hex === undefined ? match : String.fromCharCode(Number.parseInt(hex, 16))
+      if (match === '%' || (hex !== undefined && !escapes.test(character))) {
+        throw new UrlPartError(`invalid URL escape ${goQuote(text.slice(index, index + 3))}`)
+      }
+      if (hex === undefined && match < '\x80' && !plain.test(match)) {
+        throw new UrlPartError(`invalid character ${goQuote(match)} in host name`)
+      }
+      return character
+    },
+  )
 }
 
-function escaped(text: string, plain: RegExp): string {
+function percentEncode(text: string, plain: RegExp): string {
   return text.replace(/./gs, (character) => {
     if (plain.test(character)) return character
     return `%${character.charCodeAt(0).toString(16).toUpperCase().padStart(2, '0')}`
@@ -167,14 +185,14 @@ function escaped(text: string, plain: RegExp): string {
 }
 
 /** A path or fragment stays as it was typed if that is a valid form. */
-function rewritten(text: string, plain: RegExp): string {
-  const bytes = decoded(text)
-  return /^[\w.~!$&'()*+,/:;=?@[\]%-]*$/.test(text) ? text : escaped(bytes, plain)
+function normalizeComponent(text: string, plain: RegExp): string {
+  const bytes = percentDecode(text)
+  return /^[\w.~!$&'()*+,/:;=?@[\]%-]*$/.test(text) ? text : percentEncode(bytes, plain)
 }
 
-function rewrittenUser(text: string): string {
-  if (!/^[\w.~!$&'()*+,;=:@%-]*$/.test(text)) throw new PartError('net/url: invalid userinfo')
+function normalizeUserinfo(text: string): string {
+  if (!/^[\w.~!$&'()*+,;=:@%-]*$/.test(text)) throw new UrlPartError('net/url: invalid userinfo')
   const [name, password] = cut(text, ':')
   const parts = password === undefined ? [name] : [name, password]
-  return parts.map((part) => escaped(decoded(part), plain.user)).join(':')
+  return parts.map((part) => percentEncode(percentDecode(part), plain.user)).join(':')
 }

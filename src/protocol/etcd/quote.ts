@@ -5,55 +5,56 @@
 // are letters, marks, numbers, punctuation, symbols and the ASCII space. What was assigned after
 // Unicode 15.0 counts as unassigned, because the Go that builds etcdctl does not know it.
 
-export function quoted(text: string | Uint8Array): string {
-  const bytes = typeof text === 'string' ? Buffer.from(text) : bufferOf(text)
+export function quoteGoString(text: string | Uint8Array): string {
+  const bytes = typeof text === 'string' ? Buffer.from(text) : bufferView(text)
   let out = '"'
-  for (let at = 0; at < bytes.length; ) {
-    const plain = plainEnd(bytes, at)
-    if (plain > at) {
-      out += bytes.toString('latin1', at, plain)
-      at = plain
+  for (let offset = 0; offset < bytes.length; ) {
+    const runEnd = unescapedRunEnd(bytes, offset)
+    if (runEnd > offset) {
+      out += bytes.toString('latin1', offset, runEnd)
+      offset = runEnd
       continue
     }
-    const byte = bytes[at] ?? 0
-    const size = byte < 0x80 ? 1 : sequenceLength(bytes, at)
-    out += size === 0 ? hexEscape(byte) : character(codePoint(bytes, at, size))
-    at += size || 1
+    const byte = bytes[offset] ?? 0
+    const size = byte < 0x80 ? 1 : sequenceLength(bytes, offset)
+    out += size === 0 ? hexEscape(byte) : formatCodePoint(decodeCodePoint(bytes, offset, size))
+    offset += size || 1
   }
   return `${out}"`
 }
 
 /** The same memory, with the methods of a Buffer. */
-export const bufferOf = (bytes: Uint8Array): Buffer =>
+export const bufferView = (bytes: Uint8Array): Buffer =>
   Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
 
 /**
  * Where the characters end that stay as they are and take one byte. Mostly that is all of a text,
  * and copying it as a whole takes a tenth of the time and of the memory.
  */
-function plainEnd(bytes: Uint8Array, from: number): number {
-  let at = from
-  for (; at < bytes.length; at++) {
-    const byte = bytes[at] ?? 0
+function unescapedRunEnd(bytes: Uint8Array, from: number): number {
+  let offset = from
+  for (; offset < bytes.length; offset++) {
+    const byte = bytes[offset] ?? 0
     if (byte < 0x20 || byte > 0x7e || byte === 0x22 || byte === 0x5c) break
   }
-  return at
+  return offset
 }
 
 /** A list of quoted texts, as Go prints one: `["a" "b"]`. */
-export const quotedList = (texts: readonly string[]): string => `[${texts.map(quoted).join(' ')}]`
+export const quoteGoStringList = (texts: readonly string[]): string =>
+  `[${texts.map(quoteGoString).join(' ')}]`
 
 /** Whether the whole text can be shown as it is: valid UTF-8, every character printable. */
 export function isPrintable(bytes: Uint8Array): boolean {
-  for (let at = 0; at < bytes.length; ) {
-    const size = sequenceLength(bytes, at)
-    if (size === 0 || !isPrintableCode(codePoint(bytes, at, size))) return false
-    at += size
+  for (let offset = 0; offset < bytes.length; ) {
+    const size = sequenceLength(bytes, offset)
+    if (size === 0 || !isPrintableCodePoint(decodeCodePoint(bytes, offset, size))) return false
+    offset += size
   }
   return true
 }
 
-const named = new Map([
+const namedEscapes = new Map([
   [0x07, '\\a'],
   [0x08, '\\b'],
   [0x0c, '\\f'],
@@ -65,10 +66,10 @@ const named = new Map([
   [0x5c, '\\\\'],
 ])
 
-function character(code: number): string {
-  const name = named.get(code)
-  if (name !== undefined) return name
-  if (isPrintableCode(code)) return String.fromCodePoint(code)
+function formatCodePoint(code: number): string {
+  const namedEscape = namedEscapes.get(code)
+  if (namedEscape !== undefined) return namedEscape
+  if (isPrintableCodePoint(code)) return String.fromCodePoint(code)
   if (code < 0x80) return hexEscape(code)
   const hex = code.toString(16)
   return code <= 0xffff ? `\\u${hex.padStart(4, '0')}` : `\\U${hex.padStart(8, '0')}`
@@ -77,32 +78,32 @@ function character(code: number): string {
 const hexEscape = (byte: number): string => `\\x${byte.toString(16).padStart(2, '0')}`
 
 /** Length of the UTF-8 sequence that starts here, 0 when there is no valid one. */
-function sequenceLength(bytes: Uint8Array, at: number): number {
-  const first = bytes[at] ?? 0
+function sequenceLength(bytes: Uint8Array, offset: number): number {
+  const first = bytes[offset] ?? 0
   if (first < 0x80) return 1
   if (first < 0xc2 || first > 0xf4) return 0
   // The second byte has a narrower range after these four: no overlong forms, no surrogates,
   // nothing above U+10FFFF.
   const lowest = first === 0xe0 ? 0xa0 : first === 0xf0 ? 0x90 : 0x80
   const highest = first === 0xed ? 0x9f : first === 0xf4 ? 0x8f : 0xbf
-  const second = bytes[at + 1] ?? 0
+  const second = bytes[offset + 1] ?? 0
   if (second < lowest || second > highest) return 0
   const size = first < 0xe0 ? 2 : first < 0xf0 ? 3 : 4
   for (let i = 2; i < size; i++) {
-    if (((bytes[at + i] ?? 0) & 0xc0) !== 0x80) return 0
+    if (((bytes[offset + i] ?? 0) & 0xc0) !== 0x80) return 0
   }
   return size
 }
 
 const leadBits = [0, 0x7f, 0x1f, 0x0f, 0x07]
 
-function codePoint(bytes: Uint8Array, at: number, size: number): number {
-  let code = (bytes[at] ?? 0) & (leadBits[size] ?? 0)
-  for (let i = 1; i < size; i++) code = (code << 6) | ((bytes[at + i] ?? 0) & 0x3f)
+function decodeCodePoint(bytes: Uint8Array, offset: number, size: number): number {
+  let code = (bytes[offset] ?? 0) & (leadBits[size] ?? 0)
+  for (let i = 1; i < size; i++) code = (code << 6) | ((bytes[offset + i] ?? 0) & 0x3f)
   return code
 }
 
-function isPrintableCode(code: number): boolean {
+function isPrintableCodePoint(code: number): boolean {
   if (code < 0x80) return code >= 0x20 && code < 0x7f
   // Not above: V8 looks the classes up when it meets the expression, and few texts need them.
   const printable = /[\p{L}\p{M}\p{N}\p{P}\p{S}]/u
@@ -110,12 +111,12 @@ function isPrintableCode(code: number): boolean {
 }
 
 function isNewerThanUnicode15(code: number): boolean {
-  newerRanges ??= parsedRanges()
+  newerRanges ??= parseNewerRanges()
   return newerRanges.some(([from, to]) => code >= from && code <= to)
 }
 
 /** Printable characters that Unicode 15.1, 16.0 and 17.0 added, in hexadecimal. */
-const newer =
+const newerRangesText =
   '88f 897 c5c cdc 1acf-1add 1ae0-1aeb 1b4e-1b4f 1b7f 1c89-1c8a 20c1 2427-2429 2b96 2ffc-2fff ' +
   '31e4-31e5 31ef a7cb-a7cf a7d2 a7d4 a7da-a7dc a7f1 fbc3-fbd2 fd90-fd91 fdc8-fdce 105c0-105f3 ' +
   '10940-10959 10d40-10d65 10d69-10d85 10d8e-10d8f 10ec2-10ec7 10ed0-10ed8 10efa-10efc ' +
@@ -130,8 +131,8 @@ const newer =
 /** The same as numbers, made when a character first asks. */
 let newerRanges: readonly (readonly [from: number, to: number])[] | undefined
 
-const parsedRanges = () =>
-  newer
+const parseNewerRanges = () =>
+  newerRangesText
     .split(' ')
     .map((range) => range.split('-').map((hex) => Number.parseInt(hex, 16)))
     .map(([from = 0, to = from]) => [from, to] as const)

@@ -3,10 +3,10 @@
 // text. This is the one place where error text is matched. Source: the errors that etcd's own
 // clients know, with the code as it is on the wire (three differ from their registration).
 
-const prefix = 'etcdserver: '
+const messagePrefix = 'etcdserver: '
 
 /** name: [gRPC code on the wire, text after "etcdserver: "] */
-const table = {
+const errorTable = {
   emptyKey: [3, 'key is not provided'],
   keyNotFound: [3, 'key not found'],
   valueProvided: [3, 'value is provided'],
@@ -78,7 +78,7 @@ const table = {
 } as const satisfies Record<string, readonly [code: number, text: string]>
 
 /** What etcd refuses a call for; `unknown` for texts that it has no name for. */
-export type EtcdErrorCode = keyof typeof table
+export type EtcdErrorCode = keyof typeof errorTable
 
 /** Made for the first error: most programs meet none. */
 let codesByText: ReadonlyMap<string, EtcdErrorCode> | undefined
@@ -90,17 +90,20 @@ export class EtcdError extends Error {
   readonly status: number
 
   constructor(code: EtcdErrorCode, options?: ErrorOptions & { message?: string }) {
-    super(options?.message ?? prefix + table[code][1], options)
+    super(options?.message ?? messagePrefix + errorTable[code][1], options)
     this.name = 'EtcdError'
     this.code = code
-    this.status = table[code][0]
+    this.status = errorTable[code][0]
   }
 }
 
 /** The code whose text a server sent, or undefined for a text that etcd does not register. */
 export function etcdErrorCode(text: string): EtcdErrorCode | undefined {
   codesByText ??= new Map(
-    (Object.keys(table) as EtcdErrorCode[]).map((code) => [prefix + table[code][1], code]),
+    (Object.keys(errorTable) as EtcdErrorCode[]).map((code) => [
+      messagePrefix + errorTable[code][1],
+      code,
+    ]),
   )
   return codesByText.get(text)
 }

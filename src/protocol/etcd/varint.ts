@@ -13,34 +13,35 @@ const exactBytesMax = 7
 /** Bytes that an unsigned number takes; numbers are safe integers >= 0. */
 export function varintSize(value: number): number {
   let size = 1
-  for (let rest = value; rest >= 128; rest = Math.floor(rest / 128)) size++
+  for (let remaining = value; remaining >= 128; remaining = Math.floor(remaining / 128)) size++
   return size
 }
 
 /** Returns the offset behind what it wrote. */
-export function writeVarint(target: Uint8Array, at: number, value: number): number {
-  let next = at
-  let rest = value
+export function writeVarint(target: Uint8Array, offset: number, value: number): number {
+  let next = offset
+  let remaining = value
   // Bit operations are quicker, and for 32 bits only.
-  for (; rest > 0x7fff_ffff; rest = Math.floor(rest / 128)) target[next++] = (rest % 128) | 0x80
-  for (; rest > 0x7f; rest >>>= 7) target[next++] = (rest & 0x7f) | 0x80
-  target[next++] = rest
+  for (; remaining > 0x7fff_ffff; remaining = Math.floor(remaining / 128))
+    target[next++] = (remaining % 128) | 0x80
+  for (; remaining > 0x7f; remaining >>>= 7) target[next++] = (remaining & 0x7f) | 0x80
+  target[next++] = remaining
   return next
 }
 
 export function varintSize64(value: bigint): number {
   let size = 1
-  for (let rest = BigInt.asUintN(64, value); rest >= 128n; rest >>= 7n) size++
+  for (let remaining = BigInt.asUintN(64, value); remaining >= 128n; remaining >>= 7n) size++
   return size
 }
 
 /** Returns the offset behind what it wrote. */
-export function writeVarint64(target: Uint8Array, at: number, value: bigint): number {
+export function writeVarint64(target: Uint8Array, offset: number, value: bigint): number {
   // In halves: seven bits of a bigint cost as much as all of two numbers.
   const unsigned = BigInt.asUintN(64, value)
   let low = Number(unsigned & 0xffff_ffffn)
   let high = Number(unsigned >> 32n)
-  let next = at
+  let next = offset
   while (high !== 0 || low > 0x7f) {
     target[next++] = (low & 0x7f) | 0x80
     low = ((low >>> 7) | (high << 25)) >>> 0
@@ -50,23 +51,24 @@ export function writeVarint64(target: Uint8Array, at: number, value: bigint): nu
   return next
 }
 
-export function varint64(value: bigint): Buffer {
+export function encodeVarint64(value: bigint): Buffer {
   const bytes = Buffer.alloc(varintSize64(value))
   writeVarint64(bytes, 0, value)
   return bytes
 }
 
 /** First byte behind the varint that begins at `at`; -1 if it does not end before `end`. */
-export function varintEnd(bytes: Uint8Array, at: number, end: number): number {
-  const last = Math.min(end, at + varintBytesMax)
-  for (let next = at; next < last; next++) if ((bytes[next] ?? 0) < 0x80) return next + 1
+export function varintEnd(bytes: Uint8Array, offset: number, end: number): number {
+  const last = Math.min(end, offset + varintBytesMax)
+  for (let next = offset; next < last; next++) if ((bytes[next] ?? 0) < 0x80) return next + 1
   return -1
 }
 
 /** The unsigned number in these bytes: exact up to 2^53, and too large to be a length above. */
 export function readVarint(bytes: Uint8Array, from: number, to: number): number {
   let value = 0
-  for (let at = to - 1; at >= from; at--) value = value * 128 + ((bytes[at] ?? 0) & 0x7f)
+  for (let offset = to - 1; offset >= from; offset--)
+    value = value * 128 + ((bytes[offset] ?? 0) & 0x7f)
   return value
 }
 

@@ -8,11 +8,11 @@ import { readVarint, varintEnd } from './varint.js'
 
 // Taken once: in a bundle each use of a name from another module is a look-up, and these are used
 // several times for every key.
-const [numberEnd, numberAt] = [varintEnd, readVarint]
+const [localVarintEnd, localReadVarint] = [varintEnd, readVarint]
 
 /** The first bytes of fields: number times eight, plus the wire type. */
 export const rangeTag = { header: 0x0a, kvs: 0x12 } as const
-export const pairTag = {
+export const keyValueTag = {
   key: 0x0a,
   createRevision: 0x10,
   modRevision: 0x18,
@@ -30,7 +30,7 @@ export interface FieldSpan {
 }
 
 /** Where key and value of one pair lie. An absent one is an empty span. */
-export interface PairSpan {
+export interface KeyValueSpan {
   keyFrom: number
   keyTo: number
   valueFrom: number
@@ -40,12 +40,17 @@ export interface PairSpan {
 const wireType = { varint: 0, fixed64: 1, bytes: 2, fixed32: 5 } as const
 
 /** Reads the field that begins at `at` and must end by `end`. */
-export function fieldAt(bytes: Uint8Array, at: number, end: number, field: FieldSpan): void {
-  let next = at
+export function locateField(
+  bytes: Uint8Array,
+  offset: number,
+  end: number,
+  field: FieldSpan,
+): void {
+  let next = offset
   let tag = bytes[next++] ?? 0
   if (tag >= 0x80) {
-    next = endOfNumber(bytes, at, end)
-    tag = numberAt(bytes, at, next)
+    next = requireVarintEnd(bytes, offset, end)
+    tag = localReadVarint(bytes, offset, next)
   }
   field.tag = tag
   field.from = next
@@ -53,15 +58,15 @@ export function fieldAt(bytes: Uint8Array, at: number, end: number, field: Field
     case wireType.bytes: {
       let size = bytes[next++] ?? 0
       if (size >= 0x80) {
-        next = endOfNumber(bytes, next - 1, end)
-        size = numberAt(bytes, field.from, next)
+        next = requireVarintEnd(bytes, next - 1, end)
+        size = localReadVarint(bytes, field.from, next)
       }
       field.from = next
       field.to = next + size
       break
     }
     case wireType.varint:
-      field.to = endOfNumber(bytes, next, end)
+      field.to = requireVarintEnd(bytes, next, end)
       break
     case wireType.fixed64:
       field.to = next + 8
@@ -70,33 +75,39 @@ export function fieldAt(bytes: Uint8Array, at: number, end: number, field: Field
       field.to = next + 4
       break
     default:
-      throw new RangeError(`message damaged at byte ${at}: no field starts with tag ${tag}`)
+      throw new RangeError(`message damaged at byte ${offset}: no field starts with tag ${tag}`)
   }
   if (field.to > end || tag < 8) {
-    throw new RangeError(`message damaged at byte ${at}: field ends at ${field.to}, data at ${end}`)
+    throw new RangeError(
+      `message damaged at byte ${offset}: field ends at ${field.to}, data at ${end}`,
+    )
   }
 }
 
-const inner: FieldSpan = { tag: 0, from: 0, to: 0 }
+const scratchField: FieldSpan = { tag: 0, from: 0, to: 0 }
 
 /** Finds key and value of the pair whose encoding fills the span. */
-export function pairAt(bytes: Uint8Array, span: Omit<FieldSpan, 'tag'>, pair: PairSpan): void {
-  pair.keyFrom = pair.keyTo = pair.valueFrom = pair.valueTo = span.from
-  for (let at = span.from; at < span.to; at = inner.to) {
-    fieldAt(bytes, at, span.to, inner)
-    if (inner.tag === pairTag.key) {
-      pair.keyFrom = inner.from
-      pair.keyTo = inner.to
-    } else if (inner.tag === pairTag.value) {
-      pair.valueFrom = inner.from
-      pair.valueTo = inner.to
+export function locateKeyValue(
+  bytes: Uint8Array,
+  span: Omit<FieldSpan, 'tag'>,
+  result: KeyValueSpan,
+): void {
+  result.keyFrom = result.keyTo = result.valueFrom = result.valueTo = span.from
+  for (let offset = span.from; offset < span.to; offset = scratchField.to) {
+    locateField(bytes, offset, span.to, scratchField)
+    if (scratchField.tag === keyValueTag.key) {
+      result.keyFrom = scratchField.from
+      result.keyTo = scratchField.to
+    } else if (scratchField.tag === keyValueTag.value) {
+      result.valueFrom = scratchField.from
+      result.valueTo = scratchField.to
     }
   }
 }
 
 /** First byte after the varint that begins at `at`. */
-function endOfNumber(bytes: Uint8Array, at: number, end: number): number {
-  const found = numberEnd(bytes, at, end)
-  if (found > 0) return found
-  throw new RangeError(`message damaged at byte ${at}: number without an end`)
+function requireVarintEnd(bytes: Uint8Array, offset: number, end: number): number {
+  const next = localVarintEnd(bytes, offset, end)
+  if (next > 0) return next
+  throw new RangeError(`message damaged at byte ${offset}: number without an end`)
 }

@@ -67,7 +67,7 @@ export function serverTlsOptions({
   }
 }
 
-export function addressText(address: Address): string {
+export function formatAddress(address: Address): string {
   if ('path' in address) return `unix:${address.path}`
   const host = address.host.includes(':') ? `[${address.host}]` : address.host
   return `${host}:${address.port}`

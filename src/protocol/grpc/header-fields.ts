@@ -1,10 +1,10 @@
 // header-fields.ts: the header fields of a call, and what their text means.
-import { type Address, addressText } from './address.js'
+import { type Address, formatAddress } from './address.js'
 import type { HeaderField } from './h2/literals.js'
 
-export const userAgentDefault = 'grpc-node-http2'
+export const defaultUserAgent = 'grpc-node-http2'
 
-export interface RequestHead {
+export interface RequestHeaders {
   readonly path: string
   /** As grpc-timeout has it. */
   readonly timeout: string | undefined
@@ -19,7 +19,7 @@ export const connectionFields = (address: Address, scheme: 'http' | 'https'): He
 ]
 
 export function callFields(
-  { path, timeout, metadata }: RequestHead,
+  { path, timeout, metadata }: RequestHeaders,
   userAgent: string,
 ): HeaderField[] {
   const fields: HeaderField[] = [
@@ -35,7 +35,7 @@ export function callFields(
 
 /** For a unix socket the name of its file, as grpc-go has it for etcd. */
 function authority(address: Address): string {
-  if (!('path' in address)) return addressText(address)
+  if (!('path' in address)) return formatAddress(address)
   return address.path.slice(address.path.lastIndexOf('/') + 1)
 }
 
@@ -51,7 +51,7 @@ export type Metadata = Readonly<Record<string, string>>
 // The grpc-timeout header: at most eight digits and a unit, as in 5000m for five seconds (H hours,
 // M minutes, S seconds, m milliseconds, u microseconds, n nanoseconds).
 
-const unitMs: Readonly<Record<string, number>> = {
+const msPerUnit: Readonly<Record<string, number>> = {
   H: 3_600_000,
   M: 60_000,
   S: 1000,
@@ -60,34 +60,34 @@ const unitMs: Readonly<Record<string, number>> = {
   n: 0.000_001,
 }
 
-const digitsMax = 99_999_999
+const maxTimeoutValue = 99_999_999
 
 /** Rounds up, never down: the peer must not give up before we do. */
 export function encodeTimeout(ms: number): string {
   for (const unit of ['m', 'S', 'M'] as const) {
-    const count = Math.max(1, Math.ceil(ms / (unitMs[unit] ?? 1)))
-    if (count <= digitsMax) return `${count}${unit}`
+    const count = Math.max(1, Math.ceil(ms / (msPerUnit[unit] ?? 1)))
+    if (count <= maxTimeoutValue) return `${count}${unit}`
   }
-  return `${Math.min(digitsMax, Math.ceil(ms / 3_600_000))}H`
+  return `${Math.min(maxTimeoutValue, Math.ceil(ms / 3_600_000))}H`
 }
 
 /** Milliseconds, or undefined for what is no timeout. */
 export function parseTimeout(text: string): number | undefined {
-  const unit = unitMs[text.slice(-1)]
+  const unit = msPerUnit[text.slice(-1)]
   const digits = text.slice(0, -1)
   if (unit === undefined || !/^[0-9]{1,8}$/.test(digits)) return undefined
   return Number(digits) * unit
 }
 
-const plain = /^[ -$&-~]*$/ // printable ASCII without %
+const needsNoEscaping = /^[ -$&-~]*$/ // printable ASCII without %
 
 /** The text of grpc-message: what is not printable ASCII, and % itself, becomes %XX. */
-export function percentEncoded(text: string): string {
-  if (plain.test(text)) return text
+export function percentEncode(text: string): string {
+  if (needsNoEscaping.test(text)) return text
   let encoded = ''
   for (const byte of Buffer.from(text, 'utf8')) {
-    const isPlain = byte >= 0x20 && byte <= 0x7e && byte !== 0x25
-    encoded += isPlain
+    const isLiteral = byte >= 0x20 && byte <= 0x7e && byte !== 0x25
+    encoded += isLiteral
       ? String.fromCharCode(byte)
       : `%${byte.toString(16).toUpperCase().padStart(2, '0')}`
   }
@@ -95,25 +95,25 @@ export function percentEncoded(text: string): string {
 }
 
 /** Never fails: what is no valid escape stays as it is, so that the text is not lost. */
-export function percentDecoded(text: string): string {
+export function percentDecode(text: string): string {
   if (!text.includes('%')) return text
   const bytes: number[] = []
   const source = Buffer.from(text, 'utf8')
-  for (let at = 0; at < source.length; at++) {
-    const hex = source[at] === 0x25 ? source.toString('latin1', at + 1, at + 3) : ''
+  for (let offset = 0; offset < source.length; offset++) {
+    const hex = source[offset] === 0x25 ? source.toString('latin1', offset + 1, offset + 3) : ''
     if (/^[0-9a-fA-F]{2}$/.test(hex)) {
       bytes.push(Number.parseInt(hex, 16))
-      at += 2
+      offset += 2
     } else {
-      bytes.push(source[at] ?? 0)
+      bytes.push(source[offset] ?? 0)
     }
   }
   return Buffer.from(bytes).toString('utf8')
 }
 
 /** Whether a request or an answer is one of gRPC. */
-export function isGrpcType(type: string): boolean {
-  if (!type.startsWith('application/grpc')) return false
-  const next = type.charAt('application/grpc'.length)
-  return next === '' || next === '+' || next === ';'
+export function isGrpcContentType(contentType: string): boolean {
+  if (!contentType.startsWith('application/grpc')) return false
+  const nextCharacter = contentType.charAt('application/grpc'.length)
+  return nextCharacter === '' || nextCharacter === '+' || nextCharacter === ';'
 }

@@ -15,15 +15,15 @@ export interface KeepAliveOptions {
   bytesRead(): number
   ping(): void
   /** False: nobody waits for anything, sleep until the next wake(). */
-  isWanted(): boolean
+  isInUse(): boolean
   onDead(): void
 }
 
 export class KeepAlive {
   readonly #options: KeepAliveOptions
   #timer: Timer | undefined
-  #seenBytes = 0
-  #pingedAt = Number.NEGATIVE_INFINITY
+  #lastBytesRead = 0
+  #lastPingAt = Number.NEGATIVE_INFINITY
 
   constructor(options: KeepAliveOptions) {
     this.#options = options
@@ -31,15 +31,15 @@ export class KeepAlive {
 
   /** Somebody needs the connection. Cheap when it is awake already. */
   wake(): void {
-    if (this.#timer === undefined && this.#options.timeMs > 0) this.#watch()
+    if (this.#timer === undefined && this.#options.timeMs > 0) this.#startIdleTimer()
   }
 
   /** There is a reason to doubt the peer: pings now, if the last ping is long enough ago. */
-  hurry(): void {
+  probeNow(): void {
     const { clock, timeMs, timeoutMs } = this.#options
-    if (timeMs === 0 || clock.now() - this.#pingedAt < timeMs + timeoutMs) return
+    if (timeMs === 0 || clock.now() - this.#lastPingAt < timeMs + timeoutMs) return
     this.#timer?.cancel()
-    this.#seenBytes = this.#options.bytesRead()
+    this.#lastBytesRead = this.#options.bytesRead()
     this.#ping()
   }
 
@@ -48,17 +48,17 @@ export class KeepAlive {
     this.#timer = undefined
   }
 
-  #watch(): void {
+  #startIdleTimer(): void {
     const { clock, timeMs } = this.#options
-    this.#seenBytes = this.#options.bytesRead()
-    this.#timer = clock.after(timeMs, () => this.#quiet())
+    this.#lastBytesRead = this.#options.bytesRead()
+    this.#timer = clock.after(timeMs, () => this.#onIdleTimer())
   }
 
-  #quiet(): void {
+  #onIdleTimer(): void {
     this.#timer = undefined
-    if (!this.#options.isWanted()) return
-    if (this.#options.bytesRead() !== this.#seenBytes) {
-      this.#watch()
+    if (!this.#options.isInUse()) return
+    if (this.#options.bytesRead() !== this.#lastBytesRead) {
+      this.#startIdleTimer()
       return
     }
     this.#ping()
@@ -66,17 +66,17 @@ export class KeepAlive {
 
   #ping(): void {
     const { clock, timeoutMs } = this.#options
-    this.#pingedAt = clock.now()
+    this.#lastPingAt = clock.now()
     this.#options.ping()
     // A program that was busy for so long has timers called before it reads what has come.
-    this.#timer = clock.after(timeoutMs, () => setImmediate(() => this.#judge()))
+    this.#timer = clock.after(timeoutMs, () => setImmediate(() => this.#onPingTimeout()))
   }
 
-  #judge(): void {
+  #onPingTimeout(): void {
     if (this.#timer === undefined) return // stopped
     this.#timer = undefined
     // The answer to the ping is traffic like any other.
-    if (this.#options.bytesRead() === this.#seenBytes) this.#options.onDead()
-    else this.#watch()
+    if (this.#options.bytesRead() === this.#lastBytesRead) this.#options.onDead()
+    else this.#startIdleTimer()
   }
 }

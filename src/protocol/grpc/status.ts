@@ -64,24 +64,24 @@ export class RpcError extends Error {
   constructor(
     code: StatusCode,
     details: string,
-    more: { unprocessed?: boolean; cause?: unknown } = {},
+    options: { unprocessed?: boolean; cause?: unknown } = {},
   ) {
-    const cause = more.cause === undefined ? {} : { cause: more.cause }
+    const cause = options.cause === undefined ? {} : { cause: options.cause }
     super(`rpc error: code = ${statusName(code)} desc = ${details}`, cause)
     this.code = code
     this.details = details
-    this.unprocessed = more.unprocessed ?? false
+    this.unprocessed = options.unprocessed ?? false
   }
 }
 
 /** `unprocessed`: the call had not been sent. */
-export function closingError(more: { unprocessed: boolean }): RpcError {
-  return new RpcError(Status.canceled, 'grpc: the client connection is closing', more)
+export function closingError(options: { unprocessed: boolean }): RpcError {
+  return new RpcError(Status.canceled, 'grpc: the client connection is closing', options)
 }
 
 /** What an HTTP status means when the answer has no grpc-status (the table of the gRPC spec). */
-export function statusOfHttp(http: number): StatusCode {
-  switch (http) {
+export function statusFromHttp(httpStatus: number): StatusCode {
+  switch (httpStatus) {
     case 400:
       return Status.internal
     case 401:

@@ -11,19 +11,25 @@
 import type { Connection, Watch } from '../../connection/connection.js'
 import { cancelReason } from '../../connection/errors.js'
 import type { KeyRange } from '../../connection/key-range.js'
-import { answersInOrder } from '../../connection/past-events.js'
+import { hasOrderedProgress } from '../../connection/past-events.js'
 import { pause } from '../../connection/retry.js'
-import { clusterSource } from '../../data/keyspace/cluster.js'
+import { createClusterSource } from '../../data/keyspace/cluster-source.js'
 import { systemClock } from '../../platform/clock.js'
 import type { ResponseHeader, WatchResponse } from '../../protocol/etcd/gen/rpc.js'
-import type { Pair } from '../../protocol/etcd/pair.js'
-import { LateEvent } from '../../protocol/etcd/watch-answer.js'
-import { type Changed, type Copy, isCopyOf, place, type State } from './copy.js'
-import { type CacheChange, Followers } from './followers.js'
+import type { KeyValueView } from '../../protocol/etcd/key-value-view.js'
+import { LazyEvent } from '../../protocol/etcd/watch-response.js'
+import {
+  applyPut,
+  type CacheContents,
+  type CacheUpdate,
+  matchesSummary,
+  type RangeSummary,
+} from './cache-contents.js'
+import { type CacheChange, CacheSubscribers } from './cache-subscribers.js'
+import { parseAndValidateJson, type StandardSchema } from './json-values.js'
 import type { CallSettings, ClientLink } from './link.js'
 import { PackedMap } from './packed-map.js'
-import type { Packed } from './packed-page.js'
-import { checkedJson, type StandardSchema } from './parsed.js'
+import type { PackedValue } from './packed-page.js'
 
 /** How to keep a copy. */
 export interface CacheSettings<T = string> extends CallSettings {
@@ -39,21 +45,21 @@ export interface CacheSettings<T = string> extends CallSettings {
 }
 
 /** Between attempts when etcd is away, or refuses. */
-const pauseMs = 500
+const retryDelayMs = 500
 
 /** Between questions how far the copy is, while somebody waits for that. */
-const askMs = 50
+const progressIntervalMs = 50
 
 /** By how many keys a cluster is recognized. */
-const newestMax = 100
+const comparedKeyCount = 100
 
-interface CacheParts<T> {
+interface CacheDeps<T> {
   readonly link: ClientLink
   readonly connection: Connection
   readonly range: KeyRange
   readonly prefixLength: number
   /** `cache "app/"`, for errors. */
-  readonly what: string
+  readonly label: string
   /** Of each call. */
   readonly timeoutMs: number
   /** undefined: the copy is one of texts. */
@@ -62,18 +68,19 @@ interface CacheParts<T> {
 }
 
 /** Which keys, and how errors call the copy. */
-export type Cached = Pick<CacheParts<unknown>, 'what' | 'range' | 'prefixLength'>
+export type CacheTarget = Pick<CacheDeps<unknown>, 'label' | 'range' | 'prefixLength'>
 
 export async function openCache<T>(
   link: ClientLink,
-  cached: Cached,
+  target: CacheTarget,
   { schema, parse, onError = warn, timeout, signal }: CacheSettings<T>,
 ): Promise<Cache<T>> {
-  const checked = schema && ((value: string, key: string) => checkedJson(key, value, schema))
-  const timeoutMs = link.limitOf(timeout)
-  return link.call(cached.what, { timeout, signal }, async (connection) => {
-    const parts = { link, connection, ...cached, timeoutMs, onError }
-    const cache = new Cache<T>({ ...parts, parse: checked ?? parse })
+  const parseWithSchema =
+    schema && ((value: string, key: string) => parseAndValidateJson(key, value, schema))
+  const timeoutMs = link.resolveTimeoutMs(timeout)
+  return link.call(target.label, { timeout, signal }, async (connection) => {
+    const deps = { link, connection, ...target, timeoutMs, onError }
+    const cache = new Cache<T>({ ...deps, parse: parseWithSchema ?? parse })
     await cache.begin({ signal })
     return cache
   })
@@ -85,27 +92,27 @@ const warn = (error: unknown): void => {
 
 /** A live copy of all keys with a prefix. It reads like a Map. */
 export class Cache<T = string> {
-  readonly #parts: CacheParts<T>
-  readonly #ending = new AbortController()
-  readonly #followers = new Followers<T>()
-  readonly #waiting = new Set<() => void>()
-  #kept = new PackedMap<T>()
-  #hidden = new Map<string, number>()
+  readonly #deps: CacheDeps<T>
+  readonly #abortController = new AbortController()
+  readonly #subscribers = new CacheSubscribers<T>()
+  readonly #waiters = new Set<() => void>()
+  #entries = new PackedMap<T>()
+  #invalidKeys = new Map<string, number>()
   #revision = 0
-  #compared: Promise<void> | undefined
+  #restoreCheck: Promise<void> | undefined
   /** Of the last answer. */
   #header: ResponseHeader | undefined
-  #isInOrder: Promise<boolean> | undefined
+  #isProgressOrdered: Promise<boolean> | undefined
   #watch: Watch | undefined
-  #followed: Promise<void> = Promise.resolve()
+  #updateLoop: Promise<void> = Promise.resolve()
 
   /** Of openCache(). */
-  constructor(parts: CacheParts<T>) {
-    this.#parts = parts
+  constructor(deps: CacheDeps<T>) {
+    this.#deps = deps
   }
 
   get(key: string): T | undefined {
-    return this.#kept.get(key)
+    return this.#entries.get(key)
   }
 
   has(key: string): boolean {
@@ -113,20 +120,20 @@ export class Cache<T = string> {
   }
 
   get size(): number {
-    return this.#kept.size
+    return this.#entries.size
   }
 
   /** In the order of etcd, like all that follow. */
   *keys(): IterableIterator<string> {
-    for (const [key] of this.#kept) yield key
+    for (const [key] of this.#entries) yield key
   }
 
   *values(): IterableIterator<T> {
-    for (const [, { value }] of this.#kept) yield value
+    for (const [, { value }] of this.#entries) yield value
   }
 
   *entries(): IterableIterator<[string, T]> {
-    for (const [key, { value }] of this.#kept) yield [key, value]
+    for (const [key, { value }] of this.#entries) yield [key, value]
   }
 
   [Symbol.iterator](): IterableIterator<[string, T]> {
@@ -144,7 +151,7 @@ export class Cache<T = string> {
 
   /** At which the key was changed last, for `ifRevision` of put(); 0: there is no such key. */
   revisionOf(key: string): number {
-    return this.#kept.revisionOf(key)
+    return this.#entries.revisionOf(key)
   }
 
   /**
@@ -152,17 +159,17 @@ export class Cache<T = string> {
    * client has heard of, its own writes included.
    */
   async reaches(revision?: number, { timeout, signal }: CallSettings = {}): Promise<void> {
-    const { link, what } = this.#parts
-    const wanted = revision ?? link.revision
-    const timeoutMs = link.limitOf(timeout)
+    const { link, label } = this.#deps
+    const targetRevision = revision ?? link.revision
+    const timeoutMs = link.resolveTimeoutMs(timeout)
     const deadline = systemClock.now() + timeoutMs
-    while (this.#revision < wanted) {
+    while (this.#revision < targetRevision) {
       signal?.throwIfAborted()
-      if (this.#ending.signal.aborted) link.checkOpen()
-      const left = deadline - systemClock.now()
-      if (left <= 0) throw link.timedOut(what, timeoutMs, this.#parts.connection)
-      void this.#askProgress()
-      await this.#advanced(Math.min(askMs, left), signal)
+      if (this.#abortController.signal.aborted) link.checkOpen()
+      const remainingMs = deadline - systemClock.now()
+      if (remainingMs <= 0) throw link.createTimeoutError(label, timeoutMs, this.#deps.connection)
+      void this.#requestProgress()
+      await this.#waitForProgress(Math.min(progressIntervalMs, remainingMs), signal)
     }
   }
 
@@ -171,15 +178,15 @@ export class Cache<T = string> {
    * that he saw last as `previous`.
    */
   changes({ signal }: { signal?: AbortSignal } = {}): AsyncIterableIterator<CacheChange<T>> {
-    return this.#followers.follow(signal)
+    return this.#subscribers.subscribe(signal)
   }
 
   /** Ends it. What it has can still be read. */
   async close(): Promise<void> {
-    this.#parts.link.held.delete(this.#closing)
-    this.#ending.abort()
-    this.#followers.end()
-    await this.#followed
+    this.#deps.link.releases.delete(this.#release)
+    this.#abortController.abort()
+    this.#subscribers.close()
+    await this.#updateLoop
   }
 
   /** The same, at the end of a block with `await using`. */
@@ -187,146 +194,156 @@ export class Cache<T = string> {
     return this.close()
   }
 
-  readonly #closing = (): Promise<void> => this.close()
+  readonly #release = (): Promise<void> => this.close()
 
   /** Resolves when the copy is complete. */
   async begin({ signal }: CallSettings): Promise<void> {
-    this.#take(await this.#read(signal))
-    this.#parts.link.held.add(this.#closing)
-    this.#followed = this.#follow()
+    this.#replaceContents(await this.#load(signal))
+    this.#deps.link.releases.add(this.#release)
+    this.#updateLoop = this.#runUpdateLoop()
   }
 
-  async #advanced(ms: number, signal: AbortSignal | undefined): Promise<void> {
-    const over = new AbortController()
-    const wake = (): void => over.abort()
-    this.#waiting.add(wake)
-    const either = signal === undefined ? over.signal : AbortSignal.any([over.signal, signal])
-    await pause({ clock: systemClock }, ms, { signal: either }).catch(() => {})
-    this.#waiting.delete(wake)
+  async #waitForProgress(ms: number, signal: AbortSignal | undefined): Promise<void> {
+    const wakeController = new AbortController()
+    const wake = (): void => wakeController.abort()
+    this.#waiters.add(wake)
+    const combinedSignal =
+      signal === undefined
+        ? wakeController.signal
+        : AbortSignal.any([wakeController.signal, signal])
+    await pause({ clock: systemClock }, ms, { signal: combinedSignal }).catch(() => {})
+    this.#waiters.delete(wake)
   }
 
-  #reached(revision: number): void {
+  #advanceTo(revision: number): void {
     if (revision > this.#revision) this.#revision = revision
-    for (const wake of this.#waiting) wake()
+    for (const wake of this.#waiters) wake()
   }
 
-  async #follow(): Promise<void> {
-    const { signal } = this.#ending
+  async #runUpdateLoop(): Promise<void> {
+    const { signal } = this.#abortController
     for (let isComplete = true; !signal.aborted; ) {
       try {
-        if (!isComplete) this.#take(await this.#read(signal))
-        isComplete = await this.#watched()
+        if (!isComplete) this.#replaceContents(await this.#load(signal))
+        isComplete = await this.#watchChanges()
       } catch (error) {
         if (signal.aborted) return
-        this.#parts.onError(this.#parts.link.explained(error, { what: this.#parts.what, signal }))
+        this.#deps.onError(this.#deps.link.convertError(error, { label: this.#deps.label, signal }))
       }
-      if (isComplete) await pause({ clock: systemClock }, pauseMs, { signal }).catch(() => {})
+      if (isComplete) await pause({ clock: systemClock }, retryDelayMs, { signal }).catch(() => {})
     }
   }
 
   /** Returns false when the copy has to be made anew. */
-  async #watched(): Promise<boolean> {
-    const { connection, range } = this.#parts
-    const left = new AbortController()
+  async #watchChanges(): Promise<boolean> {
+    const { connection, range } = this.#deps
+    const reload = new AbortController()
     const create = { ...range, start_revision: String(this.#revision + 1) }
     this.#watch = connection.watch(create, {
-      signal: AbortSignal.any([this.#ending.signal, left.signal]),
+      signal: AbortSignal.any([this.#abortController.signal, reload.signal]),
       waitsForLeader: true,
       decodesLate: true,
       onResume: (revision) => {
-        this.#compared = this.#compare(Number(revision), left)
+        this.#restoreCheck = this.#checkForRestore(Number(revision), reload)
       },
     })
-    for await (const answer of this.#watch) {
-      if (answer.canceled) {
-        if (answer.compact_revision !== '0') return false
-        throw new Error(cancelReason(answer))
+    for await (const response of this.#watch) {
+      if (response.canceled) {
+        if (response.compact_revision !== '0') return false
+        throw new Error(cancelReason(response))
       }
-      const changed = await this.#changed(answer)
+      const updates = await this.#parseEvents(response)
       // Nothing of another history comes into this copy.
-      await this.#compared
-      if (left.signal.aborted) return false
-      this.#header = answer.header
-      this.#apply(changed)
-      const revision = revisionOf(answer)
-      if (revision !== undefined) this.#reached(revision)
+      await this.#restoreCheck
+      if (reload.signal.aborted) return false
+      this.#header = response.header
+      this.#apply(updates)
+      const revision = deliveredRevision(response)
+      if (revision !== undefined) this.#advanceTo(revision)
     }
-    return !left.signal.aborted
+    return !reload.signal.aborted
   }
 
   /** Those of one answer. A value that cannot be parsed changes nothing. */
-  async #changed({ events }: WatchResponse): Promise<Changed<T>[]> {
-    const changed: Changed<T>[] = []
+  async #parseEvents({ events }: WatchResponse): Promise<CacheUpdate<T>[]> {
+    const updates: CacheUpdate<T>[] = []
     for (const event of events) {
-      if (!(event instanceof LateEvent)) throw new Error('the watch was to decode late')
+      if (!(event instanceof LazyEvent)) throw new Error('the watch was to decode late')
       const { isDeletion, pair } = event.change
       const key = this.#keyOf(pair)
-      const parsed = isDeletion ? undefined : await this.#packed(key, pair)
-      changed.push({ key, isDeletion, modRevision: pair.modRevision, parsed })
+      const parsed = isDeletion ? undefined : await this.#parseValue(key, pair)
+      updates.push({ key, isDeletion, modRevision: pair.modRevision, parsed })
     }
-    return changed
+    return updates
   }
 
-  #apply(changed: readonly Changed<T>[]): void {
-    const own = { kept: this.#kept, hidden: this.#hidden }
-    for (const { key, isDeletion, modRevision, parsed } of changed) {
-      const isTold = this.#followers.isAny && (isDeletion ? this.has(key) : parsed !== undefined)
-      const previous = isTold ? this.get(key) : undefined
+  #apply(updates: readonly CacheUpdate<T>[]): void {
+    const contents = { entries: this.#entries, invalidKeys: this.#invalidKeys }
+    for (const { key, isDeletion, modRevision, parsed } of updates) {
+      const shouldNotify =
+        this.#subscribers.hasAny && (isDeletion ? this.has(key) : parsed !== undefined)
+      const previous = shouldNotify ? this.get(key) : undefined
       if (isDeletion) {
-        this.#kept.delete(key)
-        this.#hidden.delete(key)
-      } else place(own, { key, modRevision, parsed, old: this.#kept })
-      if (isTold) this.#followers.tell({ key, value: this.get(key), previous })
+        this.#entries.delete(key)
+        this.#invalidKeys.delete(key)
+      } else applyPut(contents, { key, modRevision, parsed, old: this.#entries })
+      if (shouldNotify) this.#subscribers.publish({ key, value: this.get(key), previous })
     }
   }
 
   /** From one moment to the next: readers never see half of it. */
-  #take({ kept, hidden, revision }: Copy<T>): void {
-    const before = this.#kept
-    this.#kept = kept
-    this.#hidden = hidden
+  #replaceContents({ entries, invalidKeys, revision }: CacheContents<T>): void {
+    const previousEntries = this.#entries
+    this.#entries = entries
+    this.#invalidKeys = invalidKeys
     this.#revision = revision
-    if (this.#followers.isAny) this.#tellDifference(before)
-    this.#reached(revision)
+    if (this.#subscribers.hasAny) this.#notifyDifferences(previousEntries)
+    this.#advanceTo(revision)
   }
 
-  #tellDifference(before: PackedMap<T>): void {
-    for (const [key, { value }] of before) {
-      if (!this.has(key)) this.#followers.tell({ key, value: undefined, previous: value })
+  #notifyDifferences(previousEntries: PackedMap<T>): void {
+    for (const [key, { value }] of previousEntries) {
+      if (!this.has(key)) this.#subscribers.publish({ key, value: undefined, previous: value })
     }
-    for (const [key, { value, revision }] of this.#kept) {
-      if (before.revisionOf(key) === revision) continue
-      this.#followers.tell({ key, value, previous: before.get(key) })
+    for (const [key, { value, revision }] of this.#entries) {
+      if (previousEntries.revisionOf(key) === revision) continue
+      this.#subscribers.publish({ key, value, previous: previousEntries.get(key) })
     }
   }
 
-  async #read(signal: AbortSignal | undefined): Promise<Copy<T>> {
-    const { link, connection, range, timeoutMs } = this.#parts
-    const heard = link.revision
+  async #load(signal: AbortSignal | undefined): Promise<CacheContents<T>> {
+    const { link, connection, range, timeoutMs } = this.#deps
+    const seenRevision = link.revision
     const call = { signal, deadlineMs: timeoutMs }
-    const source = clusterSource({ connection, clock: systemClock, call }, { name: 'the cluster' })
-    const copy = { kept: new PackedMap<T>(), hidden: new Map<string, number>() }
+    const source = createClusterSource(
+      { connection, clock: systemClock, call },
+      { name: 'the cluster' },
+    )
+    const copy = { entries: new PackedMap<T>(), invalidKeys: new Map<string, number>() }
     for await (const pairs of source.pairs(range, { detail: 'values' })) {
       for (const pair of pairs) {
         const key = this.#keyOf(pair)
-        const parsed = await this.#packed(key, pair)
+        const parsed = await this.#parseValue(key, pair)
         const { modRevision } = pair
-        place(copy, { key, modRevision, parsed, old: this.#kept })
+        applyPut(copy, { key, modRevision, parsed, old: this.#entries })
       }
     }
     const revision = await source.revision()
     // The cluster has gone back, by a restore: what was heard before will not come again.
-    if (revision < heard) link.revision = revision
+    if (revision < seenRevision) link.revision = revision
     return { ...copy, revision }
   }
 
-  #keyOf({ bytes, keyFrom, keyTo }: Pair): string {
-    return bytes.toString('utf8', keyFrom + this.#parts.prefixLength, keyTo)
+  #keyOf({ bytes, keyFrom, keyTo }: KeyValueView): string {
+    return bytes.toString('utf8', keyFrom + this.#deps.prefixLength, keyTo)
   }
 
   /** undefined: the value is not valid. */
-  async #packed(key: string, { value: text }: Pair): Promise<Packed<T> | undefined> {
-    const { parse, onError } = this.#parts
+  async #parseValue(
+    key: string,
+    { value: text }: KeyValueView,
+  ): Promise<PackedValue<T> | undefined> {
+    const { parse, onError } = this.#deps
     if (parse === undefined) return { text }
     try {
       return { value: await parse(text.toString(), key) }
@@ -336,42 +353,47 @@ export class Cache<T = string> {
     }
   }
 
-  async #askProgress(): Promise<void> {
-    const { connection } = this.#parts
-    this.#isInOrder ??= connection.maintenance
-      .status({ deadlineMs: this.#parts.timeoutMs })
-      .then(({ version }) => answersInOrder(version))
-    if (await this.#isInOrder.catch(() => false)) await this.#watch?.requestProgress()
+  async #requestProgress(): Promise<void> {
+    const { connection } = this.#deps
+    this.#isProgressOrdered ??= connection.maintenance
+      .status({ deadlineMs: this.#deps.timeoutMs })
+      .then(({ version }) => hasOrderedProgress(version))
+    if (await this.#isProgressOrdered.catch(() => false)) await this.#watch?.requestProgress()
     else await this.#catchUp()
   }
 
   /** For servers whose progress says nothing: the copy is up to date if the keys are the same. */
   async #catchUp(): Promise<void> {
-    const before = this.#revision
-    const there = await this.#stateAt().catch(() => undefined)
-    if (there === undefined || this.#revision !== before) return
-    const isUpToDate = isCopyOf({ kept: this.#kept, hidden: this.#hidden }, there)
-    if (isUpToDate) this.#reached(Number(there.header?.revision ?? 0))
+    const startRevision = this.#revision
+    const serverState = await this.#fetchSummary().catch(() => undefined)
+    if (serverState === undefined || this.#revision !== startRevision) return
+    const isUpToDate = matchesSummary(
+      { entries: this.#entries, invalidKeys: this.#invalidKeys },
+      serverState,
+    )
+    if (isUpToDate) this.#advanceTo(Number(serverState.header?.revision ?? 0))
   }
 
   /** The watch goes on elsewhere: is that the history that it comes from? */
-  async #compare(revision: number, left: AbortController): Promise<void> {
+  async #checkForRestore(revision: number, reload: AbortController): Promise<void> {
     // Where it is not known, as of a revision that is still to come, the copy is made anew.
-    const there = await this.#stateAt(revision).catch(() => undefined)
-    const own = { kept: this.#kept, hidden: this.#hidden }
-    const isSame = there !== undefined && isSameCluster(there.header, this.#header)
-    if (!isSame || !isCopyOf(own, there)) left.abort()
+    const serverState = await this.#fetchSummary(revision).catch(() => undefined)
+    const contents = { entries: this.#entries, invalidKeys: this.#invalidKeys }
+    const isSame = serverState !== undefined && isSameCluster(serverState.header, this.#header)
+    if (!isSame || !matchesSummary(contents, serverState)) reload.abort()
   }
 
-  async #stateAt(revision = 0): Promise<State & { header: ResponseHeader | undefined }> {
-    const { connection, range, timeoutMs, prefixLength } = this.#parts
-    const newest = {
+  async #fetchSummary(
+    revision = 0,
+  ): Promise<RangeSummary & { header: ResponseHeader | undefined }> {
+    const { connection, range, timeoutMs, prefixLength } = this.#deps
+    const newestFirst = {
       sort_target: 3,
       sort_order: 2,
-      limit: String(newestMax),
+      limit: String(comparedKeyCount),
       keys_only: true,
     } as const
-    const request = { ...range, ...newest, revision: String(revision) }
+    const request = { ...range, ...newestFirst, revision: String(revision) }
     const { kvs, count, header } = await connection.kv.range(request, { deadlineMs: timeoutMs })
     return {
       header,
@@ -384,13 +406,13 @@ export class Cache<T = string> {
 }
 
 /** A cluster never goes back in its elections; one that is made from a backup begins anew. */
-const isSameCluster = (header?: ResponseHeader, before?: ResponseHeader): boolean =>
-  header?.cluster_id === before?.cluster_id &&
-  BigInt(header?.raft_term ?? 0) >= BigInt(before?.raft_term ?? 0)
+const isSameCluster = (header?: ResponseHeader, previous?: ResponseHeader): boolean =>
+  header?.cluster_id === previous?.cluster_id &&
+  BigInt(header?.raft_term ?? 0) >= BigInt(previous?.raft_term ?? 0)
 
 /** Up to which everything has come, says the answer. */
-function revisionOf({ events, created, header }: WatchResponse): number | undefined {
+function deliveredRevision({ events, created, header }: WatchResponse): number | undefined {
   const last = events.at(-1)
-  if (last instanceof LateEvent) return last.change.pair.modRevision
+  if (last instanceof LazyEvent) return last.change.pair.modRevision
   return created ? undefined : Number(header?.revision ?? 0)
 }

@@ -1,6 +1,6 @@
 // call-report.ts: what a program is told of every call, for traces, metrics and logs.
 import { inspect } from 'node:util'
-import type { Attempt } from '../../connection/attempts.js'
+import type { CallAttempt } from '../../connection/observed-channel.js'
 import {
   DeleteRangeRequest,
   PutRequest,
@@ -24,7 +24,7 @@ export class CallReport {
   readonly error: unknown
   readonly #request: Uint8Array
 
-  constructor({ path, request, endpoint, ...rest }: Attempt) {
+  constructor({ path, request, endpoint, ...rest }: CallAttempt) {
     this.method = path.replace(/^\/\w+\./, '')
     this.member = endpoint
     this.attempt = rest.attempt
@@ -50,7 +50,7 @@ export class CallReport {
 
   /** With the keys, for logs. */
   toJSON(): object {
-    return { ...{ method: this.method, key: this.key, rangeEnd: this.rangeEnd }, ...this }
+    return Object.assign({ method: this.method, key: this.key, rangeEnd: this.rangeEnd }, this)
   }
 
   /** What `console.log` shows. */
@@ -59,20 +59,20 @@ export class CallReport {
   }
 
   get #range(): { key: string; rangeEnd: string | undefined } | undefined {
-    const { key, range_end: end = Buffer.alloc(0) } = rangeOf(this.method, this.#request) ?? {}
+    const { key, range_end: end = Buffer.alloc(0) } = decodeRange(this.method, this.#request) ?? {}
     if (key === undefined) return undefined
     return { key: key.toString(), rangeEnd: end.length === 0 ? undefined : end.toString() }
   }
 }
 
-interface Range {
+interface RequestRange {
   key: Buffer
   range_end?: Buffer
 }
 
-function rangeOf(method: string, sent: Uint8Array): Range | undefined {
+function decodeRange(method: string, bytes: Uint8Array): RequestRange | undefined {
   // Fields of bytes are what the whole is, and keys are buffers.
-  const request = Buffer.from(sent.buffer, sent.byteOffset, sent.length)
+  const request = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
   switch (method) {
     case 'KV/Range':
     case 'KV/RangeStream':
@@ -82,7 +82,7 @@ function rangeOf(method: string, sent: Uint8Array): Range | undefined {
     case 'KV/DeleteRange':
       return DeleteRangeRequest.decode(request)
     case 'KV/Txn':
-      return firstIn(TxnRequest.decode(request))
+      return firstTxnRange(TxnRequest.decode(request))
     case 'Watch/Watch':
       return WatchRequest.decode(request).create_request
     default:
@@ -91,9 +91,9 @@ function rangeOf(method: string, sent: Uint8Array): Range | undefined {
 }
 
 /** A transaction is known by the first key that it writes, reads or compares. */
-function firstIn({ success, failure, compare }: TxnRequest): Range | undefined {
-  for (const one of [...success, ...failure]) {
-    const range = one.request_put ?? one.request_delete_range ?? one.request_range
+function firstTxnRange({ success, failure, compare }: TxnRequest): RequestRange | undefined {
+  for (const operation of [...success, ...failure]) {
+    const range = operation.request_put ?? operation.request_delete_range ?? operation.request_range
     if (range !== undefined) return range
   }
   return compare[0]

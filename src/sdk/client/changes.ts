@@ -5,13 +5,13 @@
 import type { Connection, WatchCreate } from '../../connection/connection.js'
 import { cancelReason } from '../../connection/errors.js'
 import type { KeyRange } from '../../connection/key-range.js'
-import { clusterSource } from '../../data/keyspace/cluster.js'
+import { createClusterSource } from '../../data/keyspace/cluster-source.js'
 import { systemClock } from '../../platform/clock.js'
 import type { Event } from '../../protocol/etcd/gen/kv.js'
 import type { WatchResponse } from '../../protocol/etcd/gen/rpc.js'
-import { Pair, type Change as StoredChange } from '../../protocol/etcd/pair.js'
+import { KeyValueView, type Change as StoredChange } from '../../protocol/etcd/key-value-view.js'
 import { EtcdError, etcdErrorCode } from '../../protocol/etcd/rpc-errors.js'
-import { LateEvent } from '../../protocol/etcd/watch-answer.js'
+import { LazyEvent } from '../../protocol/etcd/watch-response.js'
 import type { Duration } from './duration.js'
 import { Entry } from './entry.js'
 import { TimeoutError } from './errors.js'
@@ -48,59 +48,63 @@ export interface Changes extends AsyncIterableIterator<Change, void, undefined> 
 }
 
 /** Which keys, and how errors call the watch. */
-export interface Watched {
-  what: string
+export interface WatchTarget {
+  label: string
   range: KeyRange
   prefixLength: number
 }
 
-export function changes(link: ClientLink, watched: Watched, settings: WatchSettings): Changes {
-  const following = new Following(link, watched, settings)
-  const batches = following.batches()
-  let begun: Promise<void> | undefined
+export function watchChanges(
+  link: ClientLink,
+  target: WatchTarget,
+  settings: WatchSettings,
+): Changes {
+  const reader = new WatchReader(link, target, settings)
+  const batches = reader.batches()
+  let startPromise: Promise<void> | undefined
   let batch: Batch = []
-  let at = 0
+  let index = 0
   /** Calls of next() that wait: each takes its change when those before have theirs. */
   let waitingCount = 0
-  let last = Promise.resolve()
+  let queueTail = Promise.resolve()
   /** The first batch is empty and says that the watch has begun. */
   const ready = (): Promise<void> => {
-    begun ??= batches.next().then(() => {})
-    return begun
+    startPromise ??= batches.next().then(() => {})
+    return startPromise
   }
-  const taken = async (): Promise<IteratorResult<Change, void>> => {
-    while (at === batch.length || following.ended.aborted) {
+  const nextChange = async (): Promise<IteratorResult<Change, void>> => {
+    while (index === batch.length || reader.stopSignal.aborted) {
       await ready()
       const { done, value } = await batches.next()
       if (done) return { done, value: undefined }
       batch = value
-      at = 0
+      index = 0
     }
     // Made one by one: a garbage collection amid a large batch would find thousands of them.
-    return { done: false, value: changeOf(batch[at++], watched.prefixLength) }
+    return { done: false, value: toChange(batch[index++], target.prefixLength) }
   }
-  const takenInTurn = async (): Promise<IteratorResult<Change, void>> => {
-    const before = last
-    let leave = (): void => {}
+  const nextChangeQueued = async (): Promise<IteratorResult<Change, void>> => {
+    const predecessor = queueTail
+    let finishTurn = (): void => {}
     // Not the promise that the program awaits: the trace of an error leads to its line only as long
     // as nobody else waits for the same one.
-    last = new Promise((resolve) => {
-      leave = resolve
+    queueTail = new Promise((resolve) => {
+      finishTurn = resolve
     })
     waitingCount++
-    await before
+    await predecessor
     try {
-      return await taken()
+      return await nextChange()
     } finally {
       waitingCount--
-      leave()
+      finishTurn()
     }
   }
   return {
     ready,
-    next: () => (waitingCount === 0 && at < batch.length ? taken() : takenInTurn()),
+    next: () => (waitingCount === 0 && index < batch.length ? nextChange() : nextChangeQueued()),
     async return() {
-      following.end()
+      reader.stop()
       await batches.return()
       return { done: true, value: undefined }
     },
@@ -110,52 +114,52 @@ export function changes(link: ClientLink, watched: Watched, settings: WatchSetti
   }
 }
 
-class Following {
+class WatchReader {
   readonly #link: ClientLink
-  readonly #watched: Watched
+  readonly #target: WatchTarget
   readonly #settings: WatchSettings
-  readonly #ending = new AbortController()
+  readonly #abortController = new AbortController()
   /** Aborted when the program wants no more, or when the watch takes too long to begin. */
-  readonly ended: AbortSignal
+  readonly stopSignal: AbortSignal
 
-  constructor(link: ClientLink, watched: Watched, settings: WatchSettings) {
+  constructor(link: ClientLink, target: WatchTarget, settings: WatchSettings) {
     this.#link = link
-    this.#watched = watched
+    this.#target = target
     this.#settings = settings
-    const all = [this.#ending.signal, link.ended, settings.signal]
-    this.ended = AbortSignal.any(all.filter((one) => one !== undefined))
+    const signals = [this.#abortController.signal, link.closeSignal, settings.signal]
+    this.stopSignal = AbortSignal.any(signals.filter((signal) => signal !== undefined))
   }
 
-  end(): void {
-    this.#ending.abort()
+  stop(): void {
+    this.#abortController.abort()
   }
 
   async *batches(): AsyncGenerator<Batch, void, undefined> {
-    const { what } = this.#watched
+    const { label } = this.#target
     const { initial, fromRevision, signal, timeout } = this.#settings
-    const timeoutMs = this.#link.limitOf(timeout)
+    const timeoutMs = this.#link.resolveTimeoutMs(timeout)
     // A program that begins anew whenever a watch ends would do so for ever.
     this.#link.checkOpen()
     try {
       const connection = await this.#link.connection({ timeout, signal })
-      const start = initial ? yield* this.#initial(connection, timeoutMs) : fromRevision
-      yield* this.#later(connection, { start, timeoutMs })
+      const start = initial ? yield* this.#readInitial(connection, timeoutMs) : fromRevision
+      yield* this.#watchEvents(connection, { start, timeoutMs })
     } catch (error) {
       if (error instanceof TimeoutError) throw error
-      if (this.ended.aborted) return
-      throw this.#link.explained(error, { what, signal, timeoutMs })
+      if (this.stopSignal.aborted) return
+      throw this.#link.convertError(error, { label, signal, timeoutMs })
     }
   }
 
   /** What is there. Returns the revision after it. */
-  async *#initial(
+  async *#readInitial(
     connection: Connection,
     timeoutMs: number,
   ): AsyncGenerator<Batch, number, undefined> {
-    const { range } = this.#watched
-    const call = { signal: this.ended, deadlineMs: timeoutMs }
-    const parts = { connection, clock: systemClock, call }
-    const source = clusterSource(parts, { name: 'the cluster' })
+    const { range } = this.#target
+    const call = { signal: this.stopSignal, deadlineMs: timeoutMs }
+    const deps = { connection, clock: systemClock, call }
+    const source = createClusterSource(deps, { name: 'the cluster' })
     const start = (await source.revision()) + 1
     yield []
     for await (const pairs of source.pairs(range, { detail: 'values' })) {
@@ -164,44 +168,44 @@ class Following {
     return start
   }
 
-  async *#later(
+  async *#watchEvents(
     connection: Connection,
     { start, timeoutMs }: { start: number | undefined; timeoutMs: number },
   ): AsyncGenerator<Batch, void, undefined> {
     const { initial, previous } = this.#settings
-    const create: WatchCreate = { ...this.#watched.range, prev_kv: previous === true }
+    const create: WatchCreate = { ...this.#target.range, prev_kv: previous === true }
     if (start !== undefined) create.start_revision = String(start)
-    let isLate = false
-    const limit = systemClock.after(timeoutMs, () => {
-      isLate = true
-      this.end()
+    let isTimedOut = false
+    const startTimer = systemClock.after(timeoutMs, () => {
+      isTimedOut = true
+      this.stop()
     })
-    const options = { signal: this.ended, waitsForLeader: true, decodesLate: true }
+    const options = { signal: this.stopSignal, waitsForLeader: true, decodesLate: true }
     try {
-      for await (const answer of connection.watch(create, options)) {
-        limit.cancel()
-        if (answer.canceled) throw endOf(answer)
-        if (answer.created && !initial) yield []
-        if (answer.events.length > 0) yield answer.events
+      for await (const response of connection.watch(create, options)) {
+        startTimer.cancel()
+        if (response.canceled) throw cancellationError(response)
+        if (response.created && !initial) yield []
+        if (response.events.length > 0) yield response.events
       }
     } finally {
-      limit.cancel()
+      startTimer.cancel()
     }
-    if (isLate) throw this.#link.timedOut(this.#watched.what, timeoutMs, connection)
+    if (isTimedOut) throw this.#link.createTimeoutError(this.#target.label, timeoutMs, connection)
   }
 }
 
-type Batch = readonly (Pair | Event)[]
-type Unfinished = { -readonly [K in keyof Change]?: Change[K] }
+type Batch = readonly (KeyValueView | Event)[]
+type PartialChange = { -readonly [K in keyof Change]?: Change[K] }
 
 /** One after the other: Object.assign() takes longer than all the rest of a change. */
-function changeOf(stored: Batch[number] | undefined, prefixLength: number): Change {
-  const isInitial = stored instanceof Pair
-  if (!(isInitial || stored instanceof LateEvent)) throw new Error('the watch was to decode late')
+function toChange(stored: Batch[number] | undefined, prefixLength: number): Change {
+  const isInitial = stored instanceof KeyValueView
+  if (!(isInitial || stored instanceof LazyEvent)) throw new Error('the watch was to decode late')
   const event: Omit<StoredChange, 'revision'> = isInitial
     ? { isDeletion: false, pair: stored }
     : stored.change
-  const change: Unfinished = new Entry(event.pair, prefixLength)
+  const change: PartialChange = new Entry(event.pair, prefixLength)
   change.type = event.isDeletion ? 'delete' : 'put'
   change.isInitial = isInitial
   change.previous = event.previous && new Entry(event.previous, prefixLength)
@@ -210,9 +214,9 @@ function changeOf(stored: Batch[number] | undefined, prefixLength: number): Chan
 }
 
 /** History that is gone has a code of its own: whoever follows has to begin anew. */
-function endOf(answer: WatchResponse): EtcdError {
-  if (answer.compact_revision !== '0') return new EtcdError('compacted')
-  const message = cancelReason(answer)
+function cancellationError(response: WatchResponse): EtcdError {
+  if (response.compact_revision !== '0') return new EtcdError('compacted')
+  const message = cancelReason(response)
   const [, details = ''] = /^(?:rpc error: code = \w+ desc = )?(.*)$/s.exec(message) ?? []
   return new EtcdError(etcdErrorCode(details) ?? 'unknown', { message })
 }

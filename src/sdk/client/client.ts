@@ -10,6 +10,7 @@ export type {
 export { ConnectionError, type ConnectionErrorCode } from '../../connection/errors.js'
 export { EtcdError, type EtcdErrorCode } from '../../protocol/etcd/rpc-errors.js'
 export type { Cache, CacheSettings } from './cache.js'
+export type { CacheChange } from './cache-subscribers.js'
 export type { CallReport } from './call-report.js'
 export type { Change, Changes, WatchSettings } from './changes.js'
 export { type ClientOptions, connect } from './connect.js'
@@ -17,12 +18,11 @@ export type { Duration } from './duration.js'
 export type { Data, Entry } from './entry.js'
 export { TimeoutError } from './errors.js'
 export { Etcd, type EtcdOptions, type GetJsonSettings } from './etcd.js'
-export type { CacheChange } from './followers.js'
+export { type StandardSchema, ValueError } from './json-values.js'
 export type { Lease } from './lease.js'
 export type { Answer, CallSettings } from './link.js'
+export type { GetSettings, Keys, ListSettings } from './list.js'
 export type { Leadership, Lock, LockSettings, TryLockSettings } from './lock.js'
-export { type StandardSchema, ValueError } from './parsed.js'
-export type { GetSettings, Keys, ListSettings } from './reading.js'
 export type { RegisterSettings, Registration } from './registration.js'
 export type { Transacting } from './transact.js'
 export type {
@@ -33,4 +33,4 @@ export type {
   Transaction,
   TransactionResult,
 } from './transaction.js'
-export type { DeleteSettings, PutSettings, RetrySettings } from './writing.js'
+export type { DeleteSettings, PutSettings, RetrySettings } from './write.js'

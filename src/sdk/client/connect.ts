@@ -1,10 +1,11 @@
 // connect.ts: the connection layer for programs: the services of etcd as typed messages, on the
 // clock and the network of this machine. Etcd stands on it, and so can whoever needs more than Etcd
 // has.
-import { type Channel, observedChannel } from '../../connection/attempts.js'
+
 import { connect as connectWith } from '../../connection/connect.js'
 import type { Connection, ConnectOptions } from '../../connection/connection.js'
-import { renewingTls } from '../../connection/tls.js'
+import { type Channel, observedChannel } from '../../connection/observed-channel.js'
+import { createTlsReloader } from '../../connection/tls.js'
 import { systemClock } from '../../platform/clock.js'
 import { systemEnvironment } from '../../platform/environment.js'
 import { systemRandom } from '../../platform/random.js'
@@ -30,13 +31,13 @@ export async function connect({ signal, onCall, ...options }: ClientOptions): Pr
     maxReceiveBytes: 0,
     tls: { insecureSkipVerify: false, insecureTransport: true },
   }
-  const through = onCall && ((channel: Channel) => observed(channel, onCall))
-  const machine = { clock: systemClock, random: systemRandom, env: systemEnvironment }
-  const parts = { ...machine, signal, through, renewingTls }
-  return connectWith({ ...defaults, ...options }, parts)
+  const wrapChannel = onCall && ((channel: Channel) => withCallReports(channel, onCall))
+  const system = { clock: systemClock, random: systemRandom, env: systemEnvironment }
+  const deps = { ...system, signal, wrapChannel, createTlsReloader }
+  return connectWith({ ...defaults, ...options }, deps)
 }
 
-const observed = (channel: Channel, onCall: (call: CallReport) => void): Channel =>
+const withCallReports = (channel: Channel, onCall: (call: CallReport) => void): Channel =>
   observedChannel(channel, {
     clock: systemClock,
     onAttempt(attempt) {

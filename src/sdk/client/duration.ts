@@ -1,12 +1,12 @@
 // duration.ts: spans of time as programs write them.
-import { millisecondsOf } from '../../protocol/etcd/duration.js'
+import { toMilliseconds } from '../../protocol/etcd/duration.js'
 
 /** Milliseconds, or a text such as '30s', '5m' or '1h30m'. */
 export type Duration = number | string
 
 /** @throws TypeError */
 export function durationMs(duration: Duration): number {
-  const ms = millisecondsOf(duration)
+  const ms = toMilliseconds(duration)
   if (Number.isFinite(ms) && ms >= 0) return ms
   throw new TypeError(`${duration} is not a duration; write milliseconds, or '30s', '1h30m'`)
 }

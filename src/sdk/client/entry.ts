@@ -1,19 +1,19 @@
 // entry.ts: a stored key with its value, as programs read it: texts and numbers, so that it prints,
 // compares and turns into JSON as one expects; the bytes behind the texts are there, too.
 import type { KeyValue } from '../../protocol/etcd/gen/kv.js'
-import { Pair } from '../../protocol/etcd/pair.js'
-import { parsedJson } from './parsed.js'
+import { KeyValueView } from '../../protocol/etcd/key-value-view.js'
+import { parseJson } from './json-values.js'
 
 /** A key or value: text, or bytes that need not be text. */
 export type Data = string | Uint8Array
 
 /** @throws TypeError */
-export function bytesOf(data: Data): Buffer {
+export function toBuffer(data: Data): Buffer {
   if (typeof data === 'string') return Buffer.from(data)
   if (data instanceof Uint8Array) return Buffer.from(data.buffer, data.byteOffset, data.byteLength)
-  const found = data === null ? 'null' : typeof data
+  const actualType = data === null ? 'null' : typeof data
   throw new TypeError(
-    `keys and values must be text or bytes, not ${found}; see String(), putJson()`,
+    `keys and values must be text or bytes, not ${actualType}; see String(), putJson()`,
   )
 }
 
@@ -36,7 +36,7 @@ export class Entry {
   constructor(stored: StoredKey, prefixLength: number) {
     this.#stored = stored
     this.#prefixLength = prefixLength
-    if (stored instanceof Pair) {
+    if (stored instanceof KeyValueView) {
       // Without a Buffer for each, which would take longer than the text.
       const { bytes, keyFrom, keyTo, valueFrom, valueTo } = stored
       this.key = bytes.toString('utf8', keyFrom + prefixLength, keyTo)
@@ -45,7 +45,7 @@ export class Entry {
       this.key = stored.key.toString('utf8', prefixLength)
       this.value = stored.value.toString()
     }
-    const numbers = stored instanceof Pair ? stored.numbers() : stored
+    const numbers = stored instanceof KeyValueView ? stored.numbers() : stored
     this.createRevision = numbers.createRevision
     this.modRevision = numbers.modRevision
     this.version = numbers.version
@@ -64,7 +64,7 @@ export class Entry {
 
   /** The value as JSON. @throws SyntaxError */
   json<T = unknown>(): T {
-    return parsedJson(this.key, this.value)
+    return parseJson(this.key, this.value)
   }
 }
 
@@ -77,7 +77,7 @@ export interface StoredKey {
   readonly lease: bigint
 }
 
-export const storedKey = (kv: KeyValue): StoredKey => ({
+export const toStoredKey = (kv: KeyValue): StoredKey => ({
   key: kv.key,
   value: kv.value,
   createRevision: Number(kv.create_revision),

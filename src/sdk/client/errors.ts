@@ -33,7 +33,7 @@ interface TimeoutErrorOptions extends ErrorOptions {
 /**
  * Whether it may pass by itself: etcd is away, or has no leader, or a lease has run out meanwhile.
  */
-export function isPassing(error: unknown): boolean {
+export function isTransient(error: unknown): boolean {
   if (error instanceof TimeoutError) return true
   if (error instanceof ConnectionError) return error.code === 'connectionLost'
   if (!(error instanceof EtcdError)) return false
@@ -41,97 +41,103 @@ export function isPassing(error: unknown): boolean {
 }
 
 /** What was asked, for the message. */
-export interface Asked {
+export interface CallContext {
   /** `put "a"` */
-  what: string
+  label: string
   endpoints: readonly string[]
   timeoutMs: number
 }
 
-const mayBeDone = 'it may have been done or not: look before you repeat it'
+const unknownOutcomeAdvice = 'it may have been done or not: look before you repeat it'
 
-const advice: Partial<Record<EtcdErrorCode, string>> = {
+const adviceByCode: Partial<Record<EtcdErrorCode, string>> = {
   authFailed: 'check `user` and `password` of the client',
   compacted: 'this history was removed: start again at the current revision',
   corrupt: 'run `tsctl doctor`',
   duplicateKey: 'a transaction may put each key once',
-  leaderChanged: mayBeDone,
+  leaderChanged: unknownOutcomeAdvice,
   leaseNotFound: 'the lease has run out or was revoked: make a new one',
   noSpace: 'the database is full: run `tsctl doctor`, which says how to make room',
   permissionDenied: 'the user needs a role with a permission for these keys',
   requestTooLarge: 'etcd takes 1.5 MiB in one request, unless --max-request-bytes says otherwise',
-  timeout: mayBeDone,
-  timeoutDueToConnectionLost: mayBeDone,
-  timeoutDueToLeaderFail: mayBeDone,
+  timeout: unknownOutcomeAdvice,
+  timeoutDueToConnectionLost: unknownOutcomeAdvice,
+  timeoutDueToLeaderFail: unknownOutcomeAdvice,
   tooManyOps: 'etcd takes 128 operations in one transaction, unless --max-txn-ops says otherwise',
   userEmpty: 'this etcd requires a user: give the client `user` and `password`',
 }
 
 /** A call may be made within another: in transact(), or to get the lease of a lock. */
-const explained = new WeakSet<object>()
+const convertedErrors = new WeakSet<object>()
 
 /** The error that a program gets for one of the layers below; others pass as they are. */
-export function clientError(error: unknown, asked: Asked): unknown {
-  if (error instanceof Error && explained.has(error)) return error
-  const shown = explanation(error, asked)
-  if (shown instanceof Error) explained.add(shown)
-  return shown
+export function toClientError(error: unknown, call: CallContext): unknown {
+  if (error instanceof Error && convertedErrors.has(error)) return error
+  const converted = convertError(error, call)
+  if (converted instanceof Error) convertedErrors.add(converted)
+  return converted
 }
 
-function explanation(error: unknown, asked: Asked): unknown {
-  const { what } = asked
-  const inner = reasonOf(error)
-  if (inner instanceof ContextError) return timeoutError(inner.cause, asked)
-  if (inner instanceof EtcdError) return refused(inner.code, inner.message, { what, cause: inner })
+function convertError(error: unknown, call: CallContext): unknown {
+  const { label } = call
+  const inner = unwrapError(error)
+  if (inner instanceof ContextError) return timeoutError(inner.cause, call)
+  if (inner instanceof EtcdError)
+    return etcdErrorWithAdvice(inner.code, inner.message, { label, cause: inner })
   if (inner instanceof ConnectionError) {
-    return new ConnectionError(`${what}: ${inner.message}`, { code: inner.code, cause: inner })
+    return new ConnectionError(`${label}: ${inner.message}`, { code: inner.code, cause: inner })
   }
   if (!(inner instanceof RpcError)) return inner
   const { code, details, unprocessed } = inner
   if (code === Status.resourceExhausted && unprocessed) {
-    return refused('requestTooLarge', details, { what, cause: inner })
+    return etcdErrorWithAdvice('requestTooLarge', details, { label, cause: inner })
   }
   if (code !== Status.unavailable && code !== Status.canceled) {
-    return refused('unknown', details, { what, cause: inner })
+    return etcdErrorWithAdvice('unknown', details, { label, cause: inner })
   }
-  const message = `${what}: ${details}; ${mayBeDone}`
+  const message = `${label}: ${details}; ${unknownOutcomeAdvice}`
   return new ConnectionError(message, { code: 'connectionLost', cause: inner })
 }
 
 /** A failed login, or a revision that is not there, is told by what was behind it. */
-function reasonOf(error: unknown): unknown {
+function unwrapError(error: unknown): unknown {
   if (!(error instanceof ConnectionError || error instanceof SourceError)) return error
   const { cause } = error
-  return classes.some((one) => cause instanceof one) ? cause : error
+  return causeClasses.some((errorClass) => cause instanceof errorClass) ? cause : error
 }
 
-const classes = [EtcdError, ContextError, RpcError]
+const causeClasses = [EtcdError, ContextError, RpcError]
 
-function refused(
+function etcdErrorWithAdvice(
   code: EtcdErrorCode,
   text: string,
-  { what, cause }: { what: string; cause: Error },
+  { label, cause }: { label: string; cause: Error },
 ): EtcdError {
-  const todo = advice[code]
-  const message = `${what}: ${text}${todo === undefined ? '' : `; ${todo}`}`
+  const hint = adviceByCode[code]
+  const message = `${label}: ${text}${hint === undefined ? '' : `; ${hint}`}`
   return new EtcdError(code, { message, cause: cause.cause ?? cause })
 }
 
 /** Calls that change something begin with one of these words. */
-const writing = /^(put|update|delete|transaction|proclaim)\b/
+const writeLabelPattern = /^(put|update|delete|transaction|proclaim)\b/
 
-export function timeoutError(cause: unknown, { what, endpoints, timeoutMs }: Asked): TimeoutError {
+export function timeoutError(
+  cause: unknown,
+  { label, endpoints, timeoutMs }: CallContext,
+): TimeoutError {
   // Without another cause it was sent, and the answer did not come.
   const isSent = !(cause instanceof Error) || cause instanceof RpcError
-  const doubt = writing.test(what) ? `; ${mayBeDone}` : ''
-  const why = isSent ? `the connection is open, but no answer arrives${doubt}` : obstacle(cause)
-  const where = endpoints.join(', ')
-  const message = `${what}: no answer from ${where} within ${timeoutMs / 1000} s: ${why}`
+  const outcomeWarning = writeLabelPattern.test(label) ? `; ${unknownOutcomeAdvice}` : ''
+  const reason = isSent
+    ? `the connection is open, but no answer arrives${outcomeWarning}`
+    : describeConnectError(cause)
+  const endpointList = endpoints.join(', ')
+  const message = `${label}: no answer from ${endpointList} within ${timeoutMs / 1000} s: ${reason}`
   return new TimeoutError(message, { cause })
 }
 
 /** A server without TLS hangs up on whoever begins with it. */
-const obstacle = (cause: Error): string =>
+const describeConnectError = (cause: Error): string =>
   cause instanceof DialError && cause.usesTls && cause.fault === 'hungUp'
     ? `${cause.message} (does it use TLS? If not, it is an http:// endpoint)`
     : cause.message

@@ -8,46 +8,46 @@
 // where nothing can happen twice. prefix() gives the same client below a prefix, on the same
 // connection.
 
-import { leaders } from '../../connection/concurrency/election.js'
+import { observeLeaders } from '../../connection/concurrency/election.js'
 import type { Connection, TlsSettings } from '../../connection/connection.js'
 import { parseEndpoints } from '../../connection/endpoints.js'
 import type { KeyValue } from '../../protocol/etcd/gen/kv.js'
 import { type Cache, type CacheSettings, openCache } from './cache.js'
 import type { CallReport } from './call-report.js'
-import { type Changes, changes, type WatchSettings } from './changes.js'
+import { type Changes, type WatchSettings, watchChanges } from './changes.js'
 import { type Duration, durationMs } from './duration.js'
-import { bytesOf, type Data, Entry, storedKey } from './entry.js'
+import { type Data, Entry, toBuffer, toStoredKey } from './entry.js'
+import { parseAndValidateJson, parseJson, type StandardSchema } from './json-values.js'
 import { type Lease, openLease } from './lease.js'
 import { type CallSettings, ClientLink } from './link.js'
 import {
-  type Leadership,
-  type Lock,
-  type LockSettings,
-  lead,
-  type TryLockSettings,
-  takeLock,
-  tryLock,
-} from './lock.js'
-import { checkedJson, parsedJson, type StandardSchema } from './parsed.js'
-import {
+  callLabel,
   type GetSettings,
   type Keys,
   type ListSettings,
-  listed,
-  named,
-  rangeOf,
-} from './reading.js'
+  listEntries,
+  toKeyRange,
+} from './list.js'
+import {
+  acquireLock,
+  campaign,
+  type Leadership,
+  type Lock,
+  type LockSettings,
+  type TryLockSettings,
+  tryLock,
+} from './lock.js'
 import { type RegisterSettings, type Registration, registerKey } from './registration.js'
 import { type Transacting, transact } from './transact.js'
 import { Transaction } from './transaction.js'
 import {
   type DeleteSettings,
-  deleted,
+  deleteKeys,
   type PutSettings,
+  putKey,
   type RetrySettings,
-  updated,
-  written,
-} from './writing.js'
+  updateKey,
+} from './write.js'
 
 /** Where a client connects to, and as whom. */
 export interface EtcdOptions {
@@ -72,8 +72,8 @@ export interface GetJsonSettings<T> extends GetSettings {
   schema?: StandardSchema<T>
 }
 
-const endpointDefault = 'http://127.0.0.1:2379'
-const timeoutMsDefault = 5000
+const defaultEndpoint = 'http://127.0.0.1:2379'
+const defaultTimeoutMs = 5000
 
 /** A client of one etcd cluster. One for the whole program is enough. */
 export class Etcd {
@@ -81,23 +81,24 @@ export class Etcd {
   readonly #prefix: Buffer
 
   /** With another client: the same connection, below a prefix. */
-  constructor(of?: string | readonly string[] | EtcdOptions | Etcd, prefix: Data = '') {
+  constructor(target?: string | readonly string[] | EtcdOptions | Etcd, prefix: Data = '') {
     // Not instanceof: see below().
-    if (typeof of === 'object' && #link in of) {
-      this.#link = of.#link
-      this.#prefix = Buffer.concat([of.#prefix, bytesOf(prefix)])
+    if (typeof target === 'object' && #link in target) {
+      this.#link = target.#link
+      this.#prefix = Buffer.concat([target.#prefix, toBuffer(prefix)])
       return
     }
-    if (typeof of === 'object' && 'services' in of) {
+    if (typeof target === 'object' && 'services' in target) {
       const problem = 'this client comes from the other build of tsctl (ES module or CommonJS)'
       throw new TypeError(`${problem}: make one below a prefix with its own prefix()`)
     }
-    const options = typeof of === 'string' || isList(of) ? { endpoints: of } : (of ?? {})
+    const options =
+      typeof target === 'string' || isList(target) ? { endpoints: target } : (target ?? {})
     // biome-ignore lint/complexity/noArguments: a setting that is missing is no default.
-    const isMissing = of === undefined ? arguments.length > 0 : 'endpoints' in options
-    if (isMissing && options.endpoints === undefined) warnOfDefault()
+    const isMissing = target === undefined ? arguments.length > 0 : 'endpoints' in options
+    if (isMissing && options.endpoints === undefined) warnAboutDefaultEndpoint()
     this.#link = newLink(options)
-    this.#prefix = bytesOf(prefix)
+    this.#prefix = toBuffer(prefix)
   }
 
   /** The value of a key as text; undefined: there is no such key. */
@@ -119,23 +120,26 @@ export class Etcd {
     const text = stored?.value.toString()
     if (text === undefined) return undefined
     const { schema } = settings
-    if (schema === undefined) return parsedJson(key, text)
-    return checkedJson(bytesOf(key).toString(), text, schema)
+    if (schema === undefined) return parseJson(key, text)
+    return parseAndValidateJson(toBuffer(key).toString(), text, schema)
   }
 
   /** A key with its value and revisions. */
   async entry(key: Data, settings: GetSettings = {}): Promise<Entry | undefined> {
     const stored = await this.#read(key, settings)
-    return stored && new Entry(storedKey(stored), this.#prefix.length)
+    return stored && new Entry(toStoredKey(stored), this.#prefix.length)
   }
 
   /** Keys and values with this prefix or in this range, for what fits into memory easily. */
   async getAll(keys: Keys = '', settings: ListSettings = {}): Promise<Map<string, string>> {
-    const all = new Map<string, string>()
-    for await (const { key, value } of listed(this.#place, keys, { ...settings, isWhole: true })) {
-      all.set(key, value)
+    const values = new Map<string, string>()
+    for await (const { key, value } of listEntries(this.#scope, keys, {
+      ...settings,
+      hasTotalTimeout: true,
+    })) {
+      values.set(key, value)
     }
-    return all
+    return values
   }
 
   /**
@@ -143,24 +147,24 @@ export class Etcd {
    * stays flat; \`limit\` and \`after\` give pages.
    */
   list(keys: Keys = '', settings: ListSettings = {}): AsyncGenerator<Entry, void, undefined> {
-    return listed(this.#place, keys, { ...settings, isWhole: false })
+    return listEntries(this.#scope, keys, { ...settings, hasTotalTimeout: false })
   }
 
   /** How many keys have this prefix, or are in this range. */
   async count(keys: Keys = '', settings: GetSettings = {}): Promise<number> {
-    const range = { ...rangeOf(this.#prefix, keys), ...readAt(settings) }
+    const range = { ...toKeyRange(this.#prefix, keys), ...readRequestFields(settings) }
     const { count, header } = await this.#link.call(
-      named('count', keys),
+      callLabel('count', keys),
       settings,
       ({ kv }, options) => kv.range({ ...range, count_only: true }, options),
     )
-    this.#link.hear(header, settings)
+    this.#link.recordHeader(header, settings)
     return Number(count)
   }
 
   /** False: a condition did not hold, and nothing was written. */
   async put(key: Data, value: Data, settings: PutSettings = {}): Promise<boolean> {
-    return written(this.#writing('put', key), { key: this.#key(key), value }, settings)
+    return putKey(this.#writeContext('put', key), { key: this.#fullKey(key), value }, settings)
   }
 
   /** The value as JSON; getJson() reads it. */
@@ -177,17 +181,24 @@ export class Etcd {
     change: (value: string | undefined) => string | undefined | Promise<string | undefined>,
     settings: RetrySettings = {},
   ): Promise<string | undefined> {
-    return updated(this.#writing('update', key), { key: this.#key(key), change }, settings)
+    return updateKey(
+      this.#writeContext('update', key),
+      { key: this.#fullKey(key), change },
+      settings,
+    )
   }
 
   /** Whether the key was there. */
   async delete(key: Data, settings: DeleteSettings = {}): Promise<boolean> {
-    return (await deleted(this.#writing('delete', key), { key: this.#key(key) }, settings)) > 0
+    return (
+      (await deleteKeys(this.#writeContext('delete', key), { key: this.#fullKey(key) }, settings)) >
+      0
+    )
   }
 
   /** How many keys were deleted. */
   async deletePrefix(keys: Keys, settings: DeleteSettings = {}): Promise<number> {
-    return deleted(this.#writing('delete', keys), rangeOf(this.#prefix, keys), settings)
+    return deleteKeys(this.#writeContext('delete', keys), toKeyRange(this.#prefix, keys), settings)
   }
 
   /**
@@ -195,16 +206,16 @@ export class Etcd {
    * EtcdError with the code `compacted` when history that is needed is gone.
    */
   watch(keys: Keys = '', settings: WatchSettings = {}): Changes {
-    const range = rangeOf(this.#prefix, keys)
-    const what = named('watch', keys)()
-    return changes(this.#link, { what, range, prefixLength: this.#prefix.length }, settings)
+    const range = toKeyRange(this.#prefix, keys)
+    const label = callLabel('watch', keys)()
+    return watchChanges(this.#link, { label, range, prefixLength: this.#prefix.length }, settings)
   }
 
   /** Changes of one key. */
   watchKey(key: Data, settings: WatchSettings = {}): Changes {
-    const range = { key: this.#key(key), range_end: Buffer.alloc(0) }
-    const what = named('watch', key)()
-    return changes(this.#link, { what, range, prefixLength: this.#prefix.length }, settings)
+    const range = { key: this.#fullKey(key), range_end: Buffer.alloc(0) }
+    const label = callLabel('watch', key)()
+    return watchChanges(this.#link, { label, range, prefixLength: this.#prefix.length }, settings)
   }
 
   /**
@@ -212,9 +223,9 @@ export class Etcd {
    * follows changes through any outage, and is never empty meanwhile.
    */
   cache<T = string>(keys: Keys = '', settings: CacheSettings<T> = {}): Promise<Cache<T>> {
-    const range = rangeOf(this.#prefix, keys)
-    const what = named('cache', keys)()
-    return openCache(this.#link, { what, range, prefixLength: this.#prefix.length }, settings)
+    const range = toKeyRange(this.#prefix, keys)
+    const label = callLabel('cache', keys)()
+    return openCache(this.#link, { label, range, prefixLength: this.#prefix.length }, settings)
   }
 
   /**
@@ -222,13 +233,13 @@ export class Etcd {
    * than its \`ttl\`.
    */
   async register(key: Data, value: Data, settings: RegisterSettings = {}): Promise<Registration> {
-    const name = bytesOf(key).toString()
-    return registerKey(this.#link, { key: this.#key(key), name, value }, settings)
+    const name = toBuffer(key).toString()
+    return registerKey(this.#link, { key: this.#fullKey(key), name, value }, settings)
   }
 
   /** The same client, whose keys all begin with this prefix. */
   prefix(prefix: Data): Etcd {
-    return below(this, prefix)
+    return createPrefixed(this, prefix)
   }
 
   /** Several reads and writes that happen together or not at all. */
@@ -255,17 +266,17 @@ export class Etcd {
 
   /** Waits until it holds the lock. */
   lock(name: Data, settings: LockSettings = {}): Promise<Lock> {
-    return takeLock(this.#link, this.#key(name), settings)
+    return acquireLock(this.#link, this.#fullKey(name), settings)
   }
 
   /** The lock, or at once `undefined` when somebody else holds it. */
   tryLock(name: Data, settings: TryLockSettings = {}): Promise<Lock | undefined> {
-    return tryLock(this.#link, this.#key(name), settings)
+    return tryLock(this.#link, this.#fullKey(name), settings)
   }
 
   /** Waits until it leads the election; `value` is what others see. */
   elect(name: Data, value: Data = '', settings: LockSettings = {}): Promise<Leadership> {
-    return lead(this.#link, { name: this.#key(name), value }, settings)
+    return campaign(this.#link, { name: this.#fullKey(name), value }, settings)
   }
 
   /** The value of the current leader, then that of each next one. */
@@ -273,19 +284,21 @@ export class Etcd {
     name: Data,
     { signal }: { signal?: AbortSignal } = {},
   ): AsyncGenerator<string, void, undefined> {
-    const what = named('observe', name)
+    const label = callLabel('observe', name)
     // Later it survives any outage; but an etcd that was never there is a mistake.
-    await this.#link.call(what, { signal }, ({ kv }, options) =>
-      kv.range({ key: this.#key(name), count_only: true }, options),
+    await this.#link.call(label, { signal }, ({ kv }, options) =>
+      kv.range({ key: this.#fullKey(name), count_only: true }, options),
     )
     const connection = await this.#link.connection()
-    const ended = signal ? AbortSignal.any([signal, this.#link.ended]) : this.#link.ended
+    const stopSignal = signal
+      ? AbortSignal.any([signal, this.#link.closeSignal])
+      : this.#link.closeSignal
     try {
-      for await (const { kvs } of leaders(connection, this.#key(name), ended)) {
+      for await (const { kvs } of observeLeaders(connection, this.#fullKey(name), stopSignal)) {
         yield kvs[0]?.value.toString() ?? ''
       }
     } catch (error) {
-      if (!ended.aborted) throw this.#link.explained(error, { what })
+      if (!stopSignal.aborted) throw this.#link.convertError(error, { label })
     }
   }
 
@@ -305,55 +318,63 @@ export class Etcd {
   }
 
   async #read(key: Data, settings: GetSettings): Promise<KeyValue | undefined> {
-    const request = { key: this.#key(key), ...readAt(settings) }
-    const { kvs, header } = await this.#link.call(named('get', key), settings, ({ kv }, options) =>
-      kv.range(request, options),
+    const request = { key: this.#fullKey(key), ...readRequestFields(settings) }
+    const { kvs, header } = await this.#link.call(
+      callLabel('get', key),
+      settings,
+      ({ kv }, options) => kv.range(request, options),
     )
-    this.#link.hear(header, settings)
+    this.#link.recordHeader(header, settings)
     return kvs[0]
   }
 
-  #writing(what: string, keys: Keys) {
-    return { link: this.#link, what: named(what, keys), prefixLength: this.#prefix.length }
+  #writeContext(operation: string, keys: Keys) {
+    return {
+      link: this.#link,
+      label: callLabel(operation, keys),
+      prefixLength: this.#prefix.length,
+    }
   }
 
-  get #place() {
+  get #scope() {
     return { link: this.#link, prefix: this.#prefix }
   }
 
-  #key(key: Data): Buffer {
-    return this.#link.keyBelow(this.#prefix, key)
+  #fullKey(key: Data): Buffer {
+    return this.#link.fullKey(this.#prefix, key)
   }
 }
 
 /** Outside of the class, which the build would rename if it named itself. */
-const below = (client: Etcd, prefix: Data): Etcd => new Etcd(client, prefix)
+const createPrefixed = (client: Etcd, prefix: Data): Etcd => new Etcd(client, prefix)
 
 /** Array.isArray does not narrow lists that are read only. */
-const isList = (of: unknown): of is readonly string[] => Array.isArray(of)
+const isList = (value: unknown): value is readonly string[] => Array.isArray(value)
 
-let isWarned = false
+let hasWarned = false
 
 /** As `new Etcd(process.env.ETCD_URL)` without such a variable. */
-function warnOfDefault(): void {
-  if (isWarned) return
-  isWarned = true
+function warnAboutDefaultEndpoint(): void {
+  if (hasWarned) return
+  hasWarned = true
   const problem = 'Etcd was given `undefined` in place of endpoints'
-  process.emitWarning(`${problem}: it uses ${endpointDefault}`, { code: 'TSCTL_NO_ENDPOINTS' })
+  process.emitWarning(`${problem}: it uses ${defaultEndpoint}`, { code: 'TSCTL_NO_ENDPOINTS' })
 }
 
-const readAt = ({ revision, serializable }: GetSettings) => ({
+const readRequestFields = ({ revision, serializable }: GetSettings) => ({
   ...(revision && { revision: String(revision) }),
   ...(serializable && { serializable }),
 })
 
 function newLink(options: EtcdOptions): ClientLink {
-  const { endpoints = endpointDefault, user, password, tls = {}, timeout, onCall } = options
+  const { endpoints = defaultEndpoint, user, password, tls = {}, timeout, onCall } = options
   const list = typeof endpoints === 'string' ? endpoints.split(',') : [...endpoints]
   const { ca, ...rest } = tls
   const settings: TlsSettings = {
-    ...{ ...rest, cacert: ca },
-    ...{ insecureSkipVerify: false, insecureTransport: true },
+    ...rest,
+    cacert: ca,
+    insecureSkipVerify: false,
+    insecureTransport: true,
   }
   checkEndpoints(list, settings)
   return new ClientLink(
@@ -363,7 +384,7 @@ function newLink(options: EtcdOptions): ClientLink {
       user: user === undefined ? undefined : { name: user, password: password ?? '' },
       onCall,
     },
-    timeout === undefined ? timeoutMsDefault : durationMs(timeout),
+    timeout === undefined ? defaultTimeoutMs : durationMs(timeout),
   )
 }
 
@@ -371,5 +392,5 @@ function newLink(options: EtcdOptions): ClientLink {
 function checkEndpoints(endpoints: readonly string[], tls: TlsSettings): void {
   if (endpoints.length === 0) throw new TypeError('a client needs at least one endpoint')
   const [problem] = parseEndpoints(endpoints, tls).problems
-  if (problem !== undefined) throw new TypeError(`${problem}; write it as ${endpointDefault}`)
+  if (problem !== undefined) throw new TypeError(`${problem}; write it as ${defaultEndpoint}`)
 }

@@ -1,7 +1,7 @@
 // lease.ts: a lease that is kept alive while the program runs. Keys that are attached to it go away
 // when the program ends, or when it loses the cluster for longer than the lease lives.
 import type { CallOptions } from '../../connection/calls.js'
-import { endLease, openSession, type Session } from '../../connection/concurrency/session.js'
+import { openSession, revokeLease, type Session } from '../../connection/concurrency/session.js'
 import type { Connection } from '../../connection/connection.js'
 import { type Duration, ttlSeconds } from './duration.js'
 import type { CallSettings, ClientLink } from './link.js'
@@ -27,33 +27,33 @@ export interface HeldSession {
 /** `isGivenBack`: it ends with the client, too, instead of some time later by itself. */
 export async function holdSession(
   link: ClientLink,
-  { what, ttl, isGivenBack }: { what: string; ttl: Duration; isGivenBack: boolean },
+  { label, ttl, revokeOnClose }: { label: string; ttl: Duration; revokeOnClose: boolean },
   settings: CallSettings,
 ): Promise<HeldSession> {
   const seconds = ttlSeconds(ttl)
-  const session = await link.call(what, settings, (connection, options) =>
+  const session = await link.call(label, settings, (connection, options) =>
     openSession(connection, seconds, options),
   )
   const revoke = (connection: Connection, options: CallOptions) =>
-    endLease(connection, session.leaseId, options)
-  const giveBack = (connection: Connection, options: CallOptions): Promise<unknown> => {
+    revokeLease(connection, session.leaseId, options)
+  const release = (connection: Connection, options: CallOptions): Promise<unknown> => {
     session.abandon()
     return revoke(connection, options)
   }
-  if (isGivenBack) link.held.add(giveBack)
-  let ending: Promise<void> | undefined
+  if (revokeOnClose) link.releases.add(release)
+  let endPromise: Promise<void> | undefined
   const end = async (): Promise<void> => {
-    link.held.delete(giveBack)
+    link.releases.delete(release)
     await session.close()
     // Closing the client, or the loss of the lease, leaves nothing to give back.
-    if (session.lost.aborted || link.ended.aborted) return
+    if (session.lost.aborted || link.closeSignal.aborted) return
     await link.call('end of a lease', {}, revoke)
   }
   return {
     session,
     end() {
-      ending ??= end()
-      return ending
+      endPromise ??= end()
+      return endPromise
     },
   }
 }
@@ -65,11 +65,11 @@ export async function openLease(
 ): Promise<Lease> {
   const { session, end } = await holdSession(
     link,
-    { what: 'lease', ttl, isGivenBack: false },
+    { label: 'lease', ttl, revokeOnClose: false },
     settings,
   )
   return {
-    id: leaseText(session.leaseId),
+    id: leaseIdToHex(session.leaseId),
     lost: session.lost,
     revoke: end,
     [Symbol.asyncDispose]: end,
@@ -77,10 +77,10 @@ export async function openLease(
 }
 
 /** Decimal with a sign becomes hexadecimal without. */
-const leaseText = (id: string): string => BigInt.asUintN(64, BigInt(id)).toString(16)
+const leaseIdToHex = (id: string): string => BigInt.asUintN(64, BigInt(id)).toString(16)
 
 /** The other way round. @throws TypeError */
-export function leaseNumber(lease: Lease | string): string {
+export function leaseIdToDecimal(lease: Lease | string): string {
   const id = typeof lease === 'string' ? lease : lease.id
   if (/^[0-9a-f]{1,16}$/i.test(id)) return String(BigInt.asIntN(64, BigInt(`0x${id}`)))
   throw new TypeError(`'${id}' is not a lease ID, which is hexadecimal`)

@@ -10,8 +10,8 @@ import type { KeyValue } from '../../protocol/etcd/gen/kv.js'
 import type { ResponseHeader } from '../../protocol/etcd/gen/rpc.js'
 import { type ClientOptions, connect } from './connect.js'
 import { type Duration, durationMs } from './duration.js'
-import { bytesOf, type Data, Entry, storedKey } from './entry.js'
-import { clientError, type TimeoutError, timeoutError } from './errors.js'
+import { type Data, Entry, toBuffer, toStoredKey } from './entry.js'
+import { type TimeoutError, timeoutError, toClientError } from './errors.js'
 
 /** What every call takes. */
 export interface CallSettings {
@@ -20,7 +20,7 @@ export interface CallSettings {
   /** Ends the call; it then throws the reason of the signal. */
   signal?: AbortSignal | undefined
   /** Called with what the answer says beside its result. */
-  onAnswer?: ((answer: Answer) => void) | undefined
+  onAnswer?: ((metadata: Answer) => void) | undefined
 }
 
 /** What etcd says with every answer. */
@@ -32,16 +32,16 @@ export interface Answer {
 }
 
 /** Gives back what others wait for. */
-export type GiveBack = (connection: Connection, options: CallOptions) => Promise<unknown>
+export type Release = (connection: Connection, options: CallOptions) => Promise<unknown>
 
-const none = { stored: [], prefixLength: 0 }
+const noPreviousEntries = { stored: [], prefixLength: 0 }
 
 /** How long close() may take to give things back. When it cannot, they are free with their ttl. */
-const givingBackMs = 1000
+const releaseTimeoutMs = 1000
 
 export class ClientLink {
   /** Done by close(). */
-  readonly held = new Set<GiveBack>()
+  readonly releases = new Set<Release>()
   /**
    * Keys of the locks that are held, as they are stored. A lock says which key is its own, and that
    * is the same key for a client below a prefix.
@@ -51,9 +51,9 @@ export class ClientLink {
   revision = 0
   readonly #options: ClientOptions
   readonly #timeoutMs: number
-  readonly #ended = new AbortController()
+  readonly #closeController = new AbortController()
   #connecting: Promise<Connection> | undefined
-  #connected: Connection | undefined
+  #connection: Connection | undefined
 
   constructor(options: ClientOptions, timeoutMs: number) {
     this.#options = options
@@ -61,48 +61,54 @@ export class ClientLink {
   }
 
   /** Milliseconds that a call may take. */
-  limitOf(timeout: Duration | undefined): number {
+  resolveTimeoutMs(timeout: Duration | undefined): number {
     return timeout === undefined ? this.#timeoutMs : durationMs(timeout)
   }
 
   /** The stored key for one that a client below a prefix names. */
-  keyBelow(prefix: Buffer, key: Data): Buffer {
-    if (typeof key === 'string' && this.lockKeys.has(key)) return bytesOf(key)
-    return Buffer.concat([prefix, bytesOf(key)])
+  fullKey(prefix: Buffer, key: Data): Buffer {
+    if (typeof key === 'string' && this.lockKeys.has(key)) return toBuffer(key)
+    return Buffer.concat([prefix, toBuffer(key)])
   }
 
   /** Aborted by close(). */
-  get ended(): AbortSignal {
-    return this.#ended.signal
+  get closeSignal(): AbortSignal {
+    return this.#closeController.signal
   }
 
   /** Notes what an answer says, and passes it on to whoever asked for it. */
-  hear(
+  recordHeader(
     header: Pick<ResponseHeader, 'revision'> | undefined,
     { onAnswer }: CallSettings,
-    { stored, prefixLength }: { stored: readonly KeyValue[]; prefixLength: number } = none,
+    {
+      stored,
+      prefixLength,
+    }: { stored: readonly KeyValue[]; prefixLength: number } = noPreviousEntries,
   ): void {
     const revision = Number(header?.revision ?? 0)
     if (revision > this.revision) this.revision = revision
-    onAnswer?.({ revision, previous: stored.map((kv) => new Entry(storedKey(kv), prefixLength)) })
+    onAnswer?.({ revision, previous: stored.map((kv) => new Entry(toStoredKey(kv), prefixLength)) })
   }
 
   /** @throws ConnectionError `closed` */
   checkOpen(): void {
-    if (this.#ended.signal.aborted) throw closed()
+    if (this.#closeController.signal.aborted) throw closedError()
   }
 
   /** The first one has to wait for the login, but not for longer than its call may take. */
   async connection({ timeout, signal }: CallSettings = {}): Promise<Connection> {
-    if (this.#connected !== undefined) return this.#connected
+    if (this.#connection !== undefined) return this.#connection
     const done = new AbortController()
-    const either = signal === undefined ? done.signal : AbortSignal.any([signal, done.signal])
-    const late = pause({ clock: systemClock }, this.limitOf(timeout), { signal: either })
-    const over = late.then(() => {
+    const combinedSignal =
+      signal === undefined ? done.signal : AbortSignal.any([signal, done.signal])
+    const timer = pause({ clock: systemClock }, this.resolveTimeoutMs(timeout), {
+      signal: combinedSignal,
+    })
+    const expiry = timer.then(() => {
       throw new ContextError('deadlineExceeded')
     })
     try {
-      return await Promise.race([this.#connect(), over])
+      return await Promise.race([this.#connect(), expiry])
     } finally {
       done.abort()
     }
@@ -115,7 +121,7 @@ export class ClientLink {
     const connecting = this.#connecting
     try {
       const connection = await connecting
-      if (!this.#ended.signal.aborted) this.#connected = connection
+      if (!this.#closeController.signal.aborted) this.#connection = connection
       return connection
     } catch (error) {
       // The server may take the user the next time.
@@ -126,76 +132,84 @@ export class ClientLink {
 
   /** Makes a call within its time limit. `what` names it in errors: `put "a"`. */
   async call<T>(
-    what: string | (() => string),
+    label: string | (() => string),
     { timeout, signal }: CallSettings,
     run: (connection: Connection, options: CallOptions) => Promise<T>,
   ): Promise<T> {
-    if (signal !== undefined) checked(signal)
-    const timeoutMs = this.limitOf(timeout)
+    if (signal !== undefined) prepareSignal(signal)
+    const timeoutMs = this.resolveTimeoutMs(timeout)
     try {
-      const time = callTime(timeoutMs, signal)
-      return await run(this.#connected ?? (await this.connection({ timeout, signal })), time)
+      const callOptions = withSharedDeadline(timeoutMs, signal)
+      return await run(
+        this.#connection ?? (await this.connection({ timeout, signal })),
+        callOptions,
+      )
     } catch (error) {
-      throw this.explained(error, { what, signal, timeoutMs })
+      throw this.convertError(error, { label, signal, timeoutMs })
     }
   }
 
   /** The error that a program should see. */
-  explained(
+  convertError(
     error: unknown,
     call: {
-      what: string | (() => string)
+      label: string | (() => string)
       signal?: AbortSignal | undefined
       timeoutMs?: number | undefined
     },
   ): unknown {
     if (call.signal?.aborted && error instanceof ContextError) return call.signal.reason
-    if (this.#ended.signal.aborted) return closed()
+    if (this.#closeController.signal.aborted) return closedError()
     const { endpoints } = this.#options
-    const what = typeof call.what === 'string' ? call.what : call.what()
+    const label = typeof call.label === 'string' ? call.label : call.label()
     const timeoutMs = call.timeoutMs ?? this.#timeoutMs
-    const shown = clientError(error, { what, endpoints, timeoutMs })
+    const converted = toClientError(error, { label, endpoints, timeoutMs })
     // The trace begins with the call, and leads to the line of the program that made it.
-    if (shown instanceof Error && shown !== error) Error.captureStackTrace(shown, this.explained)
-    return shown
+    if (converted instanceof Error && converted !== error)
+      Error.captureStackTrace(converted, this.convertError)
+    return converted
   }
 
   /** For a stream that did not begin in time. */
-  timedOut(what: string, timeoutMs: number, { lastConnectError }: Connection): TimeoutError {
+  createTimeoutError(
+    label: string,
+    timeoutMs: number,
+    { lastConnectError }: Connection,
+  ): TimeoutError {
     const { endpoints } = this.#options
-    return timeoutError(lastConnectError, { what, endpoints, timeoutMs })
+    return timeoutError(lastConnectError, { label, endpoints, timeoutMs })
   }
 
   async close(): Promise<void> {
-    if (this.#ended.signal.aborted) return
+    if (this.#closeController.signal.aborted) return
     const connecting = this.#connecting
-    this.#ended.abort()
-    this.#connected = undefined
+    this.#closeController.abort()
+    this.#connection = undefined
     const connection = await connecting?.catch(() => undefined)
     if (connection === undefined) return
-    const options = { deadlineMs: givingBackMs }
-    await Promise.allSettled([...this.held].map((giveBack) => giveBack(connection, options)))
+    const options = { deadlineMs: releaseTimeoutMs }
+    await Promise.allSettled([...this.releases].map((release) => release(connection, options)))
     await connection.close()
   }
 }
 
 /** As many calls as one likes may listen to one signal, without a warning of Node. */
-function checked(signal: AbortSignal): void {
+function prepareSignal(signal: AbortSignal): void {
   signal.throwIfAborted()
   // Signals of another kind, as of a simulated browser, give no warning.
   if (signal instanceof EventTarget) setMaxListeners(0, signal)
 }
 
 /** One time limit for all that a call sends: whoever passes it on passes on what is left. */
-function callTime(timeoutMs: number, signal: AbortSignal | undefined): CallOptions {
-  const end = systemClock.now() + timeoutMs
+function withSharedDeadline(timeoutMs: number, signal: AbortSignal | undefined): CallOptions {
+  const deadline = systemClock.now() + timeoutMs
   return {
     signal,
     get deadlineMs() {
-      return Math.max(0, end - systemClock.now())
+      return Math.max(0, deadline - systemClock.now())
     },
   }
 }
 
-const closed = (): ConnectionError =>
+const closedError = (): ConnectionError =>
   new ConnectionError('this client is closed', { code: 'closed' })

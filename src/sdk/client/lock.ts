@@ -2,21 +2,21 @@
 // name. What is held hangs on a lease: when this program dies, the next one gets it. Who waits goes
 // on to wait while etcd is away, with another lease if the first one has run out.
 
-import { boundWrite } from '../../connection/bound-write.js'
+import { compareAndSwap } from '../../connection/compare-and-swap.js'
 import {
-  firstRange,
-  type QueuePlace,
+  joinAndWait,
+  joinQueue,
+  oldestKeyRequest,
+  type QueueEntry,
   queuePrefix,
-  takePlace,
-  untilOwn,
 } from '../../connection/concurrency/lease-queue.js'
 import { pause } from '../../connection/retry.js'
 import { systemClock } from '../../platform/clock.js'
 import type { KeyValue } from '../../protocol/etcd/gen/kv.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { type Duration, durationMs } from './duration.js'
-import { bytesOf, type Data } from './entry.js'
-import { isPassing, TimeoutError } from './errors.js'
+import { type Data, toBuffer } from './entry.js'
+import { isTransient, TimeoutError } from './errors.js'
 import { type HeldSession, holdSession } from './lease.js'
 import type { CallSettings, ClientLink } from './link.js'
 
@@ -56,161 +56,174 @@ export interface Leadership extends Lock {
   proclaim(value: Data): Promise<void>
 }
 
-const ttlDefault = '60s'
+const defaultTtl = '60s'
 
 /** Between attempts while etcd is away. */
-const pauseMs = 500
+const retryDelayMs = 500
 
 /** At the end of a wait: whether etcd was away, or somebody else held the lock. */
-const lastQuestionMs = 250
+const probeTimeoutMs = 250
 
 /** What somebody stands for: a lock, or the leadership of an election. */
 interface Claim {
   /** `lock "nightly"`, for errors. */
-  what: string
+  label: string
   name: Buffer
   value: Buffer
 }
 
-interface Won extends HeldSession {
-  place: QueuePlace
+interface AcquiredClaim extends HeldSession {
+  entry: QueueEntry
 }
 
 const lockClaim = (name: Buffer): Claim => ({
-  what: `lock ${JSON.stringify(name.toString())}`,
-  ...{ name, value: Buffer.alloc(0) },
+  label: `lock ${JSON.stringify(name.toString())}`,
+  name,
+  value: Buffer.alloc(0),
 })
 
-export async function takeLock(
+export async function acquireLock(
   link: ClientLink,
   name: Buffer,
   settings: LockSettings,
 ): Promise<Lock> {
-  return lockOf(link, await untilWon(link, lockClaim(name), settings))
+  return createLock(link, await acquire(link, lockClaim(name), settings))
 }
 
 /** undefined: somebody else holds it. */
 export async function tryLock(
   link: ClientLink,
   name: Buffer,
-  { ttl = ttlDefault, ...settings }: TryLockSettings,
+  { ttl = defaultTtl, ...settings }: TryLockSettings,
 ): Promise<Lock | undefined> {
   const claim = lockClaim(name)
-  const { kvs } = await link.call(claim.what, settings, ({ kv }, options) =>
-    kv.range(firstRange(queuePrefix(name)), options),
+  const { kvs } = await link.call(claim.label, settings, ({ kv }, options) =>
+    kv.range(oldestKeyRequest(queuePrefix(name)), options),
   )
   if (kvs.length > 0) return undefined
-  const held = await holdSession(link, { what: claim.what, ttl, isGivenBack: true }, settings)
-  const place = await link
-    .call(claim.what, settings, (connection, options) =>
-      takePlace(connection, { ...claim, session: held.session }, options),
+  const heldSession = await holdSession(
+    link,
+    { label: claim.label, ttl, revokeOnClose: true },
+    settings,
+  )
+  const entry = await link
+    .call(claim.label, settings, (connection, options) =>
+      joinQueue(connection, { ...claim, session: heldSession.session }, options),
     )
     .catch((error) => {
-      leave(held)
+      releaseInBackground(heldSession)
       throw error
     })
-  if (place.isFirst && !held.session.lost.aborted) return lockOf(link, { ...held, place })
-  await held.end()
+  if (entry.isFirst && !heldSession.session.lost.aborted)
+    return createLock(link, { ...heldSession, entry })
+  await heldSession.end()
   return undefined
 }
 
-export async function lead(
+export async function campaign(
   link: ClientLink,
   { name, value }: { name: Buffer; value: Data },
   settings: LockSettings,
 ): Promise<Leadership> {
-  const what = `elect ${JSON.stringify(name.toString())}`
-  const won = await untilWon(link, { what, name, value: bytesOf(value) }, settings)
+  const label = `elect ${JSON.stringify(name.toString())}`
+  const acquired = await acquire(link, { label, name, value: toBuffer(value) }, settings)
   return {
-    ...lockOf(link, won),
+    ...createLock(link, acquired),
     async proclaim(next) {
-      const { key, revision } = won.place
-      const own = { value: bytesOf(next), lease: won.session.leaseId }
+      const { key, revision } = acquired.entry
+      const newValue = { value: toBuffer(next), lease: acquired.session.leaseId }
       // Only while the key is there: otherwise somebody else leads already.
-      const make = (stored: KeyValue | undefined) =>
-        stored?.create_revision === String(revision) ? own : undefined
-      const write = { key, make, isRepeatable: true }
-      const { isDone } = await link.call('proclaim', {}, (connection, options) =>
-        boundWrite(connection, write, options),
+      const computeValue = (stored: KeyValue | undefined) =>
+        stored?.create_revision === String(revision) ? newValue : undefined
+      const write = { key, computeValue, isRepeatable: true }
+      const { isWritten } = await link.call('proclaim', {}, (connection, options) =>
+        compareAndSwap(connection, write, options),
       )
-      if (!isDone) throw leadershipLost(won)
+      if (!isWritten) throw leadershipLostError(acquired)
     },
   }
 }
 
 /** Waits for the turn; when the wait ends otherwise, the place is given up. */
-async function untilWon(
+async function acquire(
   link: ClientLink,
   claim: Claim,
-  { ttl = ttlDefault, timeout, signal }: LockSettings,
-): Promise<Won> {
-  const { what } = claim
+  { ttl = defaultTtl, timeout, signal }: LockSettings,
+): Promise<AcquiredClaim> {
+  const { label } = claim
   signal?.throwIfAborted()
-  const limitMs = timeout === undefined ? undefined : durationMs(timeout)
-  const limit = limitMs === undefined ? undefined : AbortSignal.timeout(limitMs)
-  const ended = AbortSignal.any([link.ended, signal, limit].filter((one) => one !== undefined))
+  const timeoutMs = timeout === undefined ? undefined : durationMs(timeout)
+  const timeoutSignal = timeoutMs === undefined ? undefined : AbortSignal.timeout(timeoutMs)
+  const stopSignal = AbortSignal.any(
+    [link.closeSignal, signal, timeoutSignal].filter((candidate) => candidate !== undefined),
+  )
   // There is no use in a lease that comes after the wait is over.
-  const granting = {
-    signal: ended,
-    timeout: Math.min(link.limitOf(undefined), limitMs ?? Infinity),
+  const grantSettings = {
+    signal: stopSignal,
+    timeout: Math.min(link.resolveTimeoutMs(undefined), timeoutMs ?? Infinity),
   }
   let isWaiting = false
   for (;;) {
-    let held: HeldSession | undefined
+    let heldSession: HeldSession | undefined
     try {
-      held = await holdSession(link, { what, ttl, isGivenBack: true }, granting)
+      heldSession = await holdSession(link, { label, ttl, revokeOnClose: true }, grantSettings)
       isWaiting = true
-      const place = await placeOf(link, { claim, held }, ended)
-      if (place !== undefined) return { ...held, place }
-      leave(held)
+      const entry = await waitForTurn(link, { claim, held: heldSession }, stopSignal)
+      if (entry !== undefined) return { ...heldSession, entry }
+      releaseInBackground(heldSession)
     } catch (error) {
-      leave(held)
+      releaseInBackground(heldSession)
       if (signal?.aborted) throw signal.reason
       link.checkOpen()
-      if (limit?.aborted) throw await lateError(link, claim, limitMs ?? 0)
-      const shown = link.explained(error, { what })
+      if (timeoutSignal?.aborted) throw await waitTimeoutError(link, claim, timeoutMs ?? 0)
+      const converted = link.convertError(error, { label })
       // An etcd that was never there is a mistake, and told after the time of a call.
-      if (!isWaiting || !isPassing(shown)) throw shown
+      if (!isWaiting || !isTransient(converted)) throw converted
     }
-    await pause({ clock: systemClock }, pauseMs, { signal: ended }).catch(() => {})
+    await pause({ clock: systemClock }, retryDelayMs, { signal: stopSignal }).catch(() => {})
   }
 }
 
 /** Not awaited: when etcd is away it would hold up the news. */
-const leave = (held: HeldSession | undefined): void => void held?.end().catch(() => {})
+const releaseInBackground = (heldSession: HeldSession | undefined): void =>
+  void heldSession?.end().catch(() => {})
 
 /** Resolves when it is the first one; undefined: the lease or the key was lost before. */
-async function placeOf(
+async function waitForTurn(
   link: ClientLink,
   { claim, held: { session } }: { claim: Claim; held: HeldSession },
-  ended: AbortSignal,
-): Promise<QueuePlace | undefined> {
-  const either = AbortSignal.any([ended, session.lost])
+  stopSignal: AbortSignal,
+): Promise<QueueEntry | undefined> {
+  const combinedSignal = AbortSignal.any([stopSignal, session.lost])
   try {
-    return await untilOwn(await link.connection(), { ...claim, session }, either)
+    return await joinAndWait(await link.connection(), { ...claim, session }, combinedSignal)
   } catch (error) {
     if (session.lost.aborted) return undefined
     throw error
   }
 }
 
-async function lateError(link: ClientLink, { what, name }: Claim, ms: number): Promise<Error> {
+async function waitTimeoutError(
+  link: ClientLink,
+  { label, name }: Claim,
+  ms: number,
+): Promise<Error> {
   const connection = await link.connection()
-  const question = firstRange(queuePrefix(name))
+  const request = oldestKeyRequest(queuePrefix(name))
   try {
-    await connection.kv.range(question, { deadlineMs: lastQuestionMs })
-    return new TimeoutError(`${what}: somebody else holds it`, { isHeld: true })
+    await connection.kv.range(request, { deadlineMs: probeTimeoutMs })
+    return new TimeoutError(`${label}: somebody else holds it`, { isHeld: true })
   } catch {
-    return link.timedOut(what, ms, connection)
+    return link.createTimeoutError(label, ms, connection)
   }
 }
 
-const leadershipLost = ({ session }: HeldSession): unknown =>
+const leadershipLostError = ({ session }: HeldSession): unknown =>
   session.lost.reason ??
   new EtcdError('leaseNotFound', { message: 'proclaim: somebody else leads by now' })
 
-function lockOf(link: ClientLink, { place, session, end }: Won): Lock {
-  const key = place.key.toString()
+function createLock(link: ClientLink, { entry, session, end }: AcquiredClaim): Lock {
+  const key = entry.key.toString()
   link.lockKeys.add(key)
   const release = (): Promise<void> => {
     link.lockKeys.delete(key)
@@ -218,7 +231,7 @@ function lockOf(link: ClientLink, { place, session, end }: Won): Lock {
   }
   return {
     key,
-    revision: Number(place.revision),
+    revision: Number(entry.revision),
     lost: session.lost,
     release,
     [Symbol.asyncDispose]: release,

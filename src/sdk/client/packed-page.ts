@@ -15,7 +15,7 @@ import { readVarint, varintEnd, varintSize, writeVarint } from '../../protocol/e
 const noBytes = Buffer.alloc(0)
 
 /** A text by its bytes, or anything else. A map has values of one kind. */
-export type Packed<T> = { readonly text: Uint8Array } | { readonly value: T }
+export type PackedValue<T> = { readonly text: Uint8Array } | { readonly value: T }
 
 /** Beside an eighth of its size, what a page has as room to grow. */
 const spareBytes = 128
@@ -23,7 +23,7 @@ const spareBytes = 128
 /** Some keys that follow each other. */
 export class Page<T> {
   /** All its names begin with this. */
-  readonly start: string
+  readonly prefix: string
   bytes: Buffer
   /** Bytes of the keys with their two numbers. */
   headBytes: number
@@ -32,172 +32,173 @@ export class Page<T> {
   readonly values: T[]
 
   /** Has no room to grow: most pages never need it. */
-  constructor(start = '', heads: Buffer[] = [], rests: Buffer[] = [], values: T[] = []) {
+  constructor(prefix = '', heads: Buffer[] = [], bodies: Buffer[] = [], values: T[] = []) {
     const size = (parts: Buffer[]) => parts.reduce((sum, { length }) => sum + length, 0)
-    this.start = start
+    this.prefix = prefix
     this.headBytes = size(heads)
-    this.usedBytes = this.headBytes + size(rests)
+    this.usedBytes = this.headBytes + size(bodies)
     this.bytes = Buffer.allocUnsafeSlow(this.usedBytes)
     this.count = heads.length
     this.values = values
-    let at = 0
-    for (const part of [...heads, ...rests]) at += part.copy(this.bytes, at)
+    let offset = 0
+    for (const part of [...heads, ...bodies]) offset += part.copy(this.bytes, offset)
   }
 
-  find(name: string): Place<T> | undefined {
-    if (!name.startsWith(this.start)) return undefined
-    for (const place = new Place(this); !place.isEnd; place.next()) {
-      if (place.isAt(name)) return place
+  find(byteKey: string): PageCursor<T> | undefined {
+    if (!byteKey.startsWith(this.prefix)) return undefined
+    for (const cursor = new PageCursor(this); !cursor.isEnd; cursor.next()) {
+      if (cursor.isAt(byteKey)) return cursor
     }
     return undefined
   }
 
   /** The first key that is not below a name, or the end. */
-  seek(name: string): Place<T> {
-    if (!name.startsWith(this.start)) return name < this.start ? new Place(this) : this.end()
-    const place = new Place(this)
-    while (!place.isEnd && place.isBelow(name)) place.next()
-    return place
+  seek(byteKey: string): PageCursor<T> {
+    if (!byteKey.startsWith(this.prefix))
+      return byteKey < this.prefix ? new PageCursor(this) : this.end()
+    const cursor = new PageCursor(this)
+    while (!cursor.isEnd && cursor.isBefore(byteKey)) cursor.next()
+    return cursor
   }
 
-  at(index: number): Place<T> {
-    const place = new Place(this)
-    while (place.index < index) place.next()
-    return place
+  at(index: number): PageCursor<T> {
+    const cursor = new PageCursor(this)
+    while (cursor.index < index) cursor.next()
+    return cursor
   }
 
-  end(): Place<T> {
-    return new Place(this, this.count, this.headBytes, this.usedBytes)
+  end(): PageCursor<T> {
+    return new PageCursor(this, this.count, this.headBytes, this.usedBytes)
   }
 
   /** The keys from one index up to another as a page of their own. */
-  part(from: number, to: number, start = this.#startOf(from, to)): Page<T> {
-    const place = this.at(from)
-    const { restFrom } = place
+  slice(from: number, to: number, prefix = this.#prefixOf(from, to)): Page<T> {
+    const cursor = this.at(from)
+    const { bodyFrom } = cursor
     const heads: Buffer[] = []
-    for (; place.index < to; place.next()) {
-      heads.push(headOf(place.name.slice(start.length), place.restBytes))
+    for (; cursor.index < to; cursor.next()) {
+      heads.push(encodeHead(cursor.byteKey.slice(prefix.length), cursor.bodyBytes))
     }
-    const rests = this.bytes.subarray(restFrom, place.restFrom)
-    return new Page(start, heads, [rests], this.values.slice(from, to))
+    const bodies = this.bytes.subarray(bodyFrom, cursor.bodyFrom)
+    return new Page(prefix, heads, [bodies], this.values.slice(from, to))
   }
 
-  #startOf(from: number, to: number): string {
-    return from === to ? '' : commonStart(this.at(from).name, this.at(to - 1).name)
+  #prefixOf(from: number, to: number): string {
+    return from === to ? '' : commonPrefix(this.at(from).byteKey, this.at(to - 1).byteKey)
   }
 
   /** Makes room for `size` bytes instead of those from `from` to `to`. */
-  replace(from: number, to: number, size: number): void {
-    const old = this.bytes
+  resizeRange(from: number, to: number, size: number): void {
+    const oldBytes = this.bytes
     const end = this.usedBytes
     this.usedBytes += size - (to - from)
-    const room = this.usedBytes + (this.usedBytes >>> 3) + spareBytes
-    if (this.usedBytes > old.length || room < old.length / 2) {
-      this.bytes = Buffer.allocUnsafeSlow(room)
-      old.copy(this.bytes, 0, 0, from)
+    const capacity = this.usedBytes + (this.usedBytes >>> 3) + spareBytes
+    if (this.usedBytes > oldBytes.length || capacity < oldBytes.length / 2) {
+      this.bytes = Buffer.allocUnsafeSlow(capacity)
+      oldBytes.copy(this.bytes, 0, 0, from)
     } else if (size === to - from) return
-    old.copy(this.bytes, from + size, to, end)
+    oldBytes.copy(this.bytes, from + size, to, end)
   }
 }
 
 /** A key of a page with what belongs to it; or the end of the page. */
-export class Place<T> {
+export class PageCursor<T> {
   readonly #page: Page<T>
   index: number
   #headFrom: number
-  restFrom: number
+  bodyFrom: number
   #keyFrom = 0
   #headTo = 0
-  #restTo = 0
+  #bodyTo = 0
 
-  constructor(page: Page<T>, index = 0, headFrom = 0, restFrom = page.headBytes) {
+  constructor(page: Page<T>, index = 0, headFrom = 0, bodyFrom = page.headBytes) {
     this.#page = page
     this.index = index
     this.#headFrom = headFrom
-    this.restFrom = restFrom
-    this.#read()
+    this.bodyFrom = bodyFrom
+    this.#readHead()
   }
 
   get isEnd(): boolean {
     return this.#headFrom === this.#page.headBytes
   }
 
-  get name(): string {
-    const { start, bytes } = this.#page
-    return start + bytes.toString('latin1', this.#keyFrom, this.#headTo)
+  get byteKey(): string {
+    const { prefix, bytes } = this.#page
+    return prefix + bytes.toString('latin1', this.#keyFrom, this.#headTo)
   }
 
   get key(): string {
-    const { name } = this
-    return isAscii(name) ? name : Buffer.from(name, 'latin1').toString()
+    const { byteKey } = this
+    return isAscii(byteKey) ? byteKey : Buffer.from(byteKey, 'latin1').toString()
   }
 
-  get restBytes(): number {
-    return this.#restTo - this.restFrom
+  get bodyBytes(): number {
+    return this.#bodyTo - this.bodyFrom
   }
 
   get revision(): number {
-    return readVarint(this.#page.bytes, this.restFrom, this.#textFrom)
+    return readVarint(this.#page.bytes, this.bodyFrom, this.#textFrom)
   }
 
   get value(): T {
     const { bytes, values } = this.#page
     // A map of texts has no others, and T says so.
-    if (values.length === 0) return bytes.toString('utf8', this.#textFrom, this.#restTo) as T
+    if (values.length === 0) return bytes.toString('utf8', this.#textFrom, this.#bodyTo) as T
     return values[this.index] as T
   }
 
-  get packed(): Packed<T> {
+  get packed(): PackedValue<T> {
     const { bytes, values } = this.#page
     if (values.length > 0) return { value: this.value }
-    return { text: bytes.subarray(this.#textFrom, this.#restTo) }
+    return { text: bytes.subarray(this.#textFrom, this.#bodyTo) }
   }
 
   next(): void {
     this.index++
     this.#headFrom = this.#headTo
-    this.restFrom = this.#restTo
-    this.#read()
+    this.bodyFrom = this.#bodyTo
+    this.#readHead()
   }
 
   /** Names begin as all of the page do. */
-  isAt(name: string): boolean {
-    const { bytes, start } = this.#page
-    const from = this.#keyFrom - start.length
-    if (this.#headTo - from !== name.length) return false
+  isAt(byteKey: string): boolean {
+    const { bytes, prefix } = this.#page
+    const from = this.#keyFrom - prefix.length
+    if (this.#headTo - from !== byteKey.length) return false
     // From the end: that is where neighbours differ.
-    for (let at = name.length - 1; at >= start.length; at--) {
-      if (bytes[from + at] !== name.charCodeAt(at)) return false
+    for (let offset = byteKey.length - 1; offset >= prefix.length; offset--) {
+      if (bytes[from + offset] !== byteKey.charCodeAt(offset)) return false
     }
     return true
   }
 
-  isBelow(name: string): boolean {
-    const { bytes, start } = this.#page
-    const from = this.#keyFrom - start.length
-    for (let at = start.length; at < name.length; at++) {
-      if (from + at === this.#headTo) return true
-      const difference = (bytes[from + at] ?? 0) - name.charCodeAt(at)
+  isBefore(byteKey: string): boolean {
+    const { bytes, prefix } = this.#page
+    const from = this.#keyFrom - prefix.length
+    for (let offset = prefix.length; offset < byteKey.length; offset++) {
+      if (from + offset === this.#headTo) return true
+      const difference = (bytes[from + offset] ?? 0) - byteKey.charCodeAt(offset)
       if (difference !== 0) return difference < 0
     }
     return false
   }
 
   /** Changes this key, or puts another one before it. */
-  write(name: string, revision: number, value: Packed<T>): void {
+  write(byteKey: string, revision: number, value: PackedValue<T>): void {
     const page = this.#page
     const text = 'text' in value ? value.text : noBytes
-    const restBytes = varintSize(revision) + text.length
-    const head = headOf(name.slice(page.start.length), restBytes)
-    const isNew = this.isEnd || !this.isAt(name)
+    const bodyBytes = varintSize(revision) + text.length
+    const head = encodeHead(byteKey.slice(page.prefix.length), bodyBytes)
+    const isNew = this.isEnd || !this.isAt(byteKey)
     if (isNew) {
       this.#headTo = this.#headFrom
-      this.#restTo = this.restFrom
+      this.#bodyTo = this.bodyFrom
       page.count++
     }
-    this.#resize(head.length, restBytes)
+    this.#resize(head.length, bodyBytes)
     page.bytes.set(head, this.#headFrom)
-    page.bytes.set(text, writeVarint(page.bytes, this.restFrom, revision))
+    page.bytes.set(text, writeVarint(page.bytes, this.bodyFrom, revision))
     if ('value' in value) page.values.splice(this.index, isNew ? 0 : 1, value.value)
   }
 
@@ -207,31 +208,31 @@ export class Place<T> {
     this.#page.count--
   }
 
-  #resize(headBytes: number, restBytes: number): void {
+  #resize(headBytes: number, bodyBytes: number): void {
     const page = this.#page
     // First what lies behind.
-    page.replace(this.restFrom, this.#restTo, restBytes)
-    page.replace(this.#headFrom, this.#headTo, headBytes)
-    const moreBytes = headBytes - (this.#headTo - this.#headFrom)
-    page.headBytes += moreBytes
-    this.restFrom += moreBytes
+    page.resizeRange(this.bodyFrom, this.#bodyTo, bodyBytes)
+    page.resizeRange(this.#headFrom, this.#headTo, headBytes)
+    const growthBytes = headBytes - (this.#headTo - this.#headFrom)
+    page.headBytes += growthBytes
+    this.bodyFrom += growthBytes
   }
 
   get #textFrom(): number {
-    return varintEnd(this.#page.bytes, this.restFrom, this.#restTo)
+    return varintEnd(this.#page.bytes, this.bodyFrom, this.#bodyTo)
   }
 
-  #read(): void {
+  #readHead(): void {
     if (this.isEnd) return
     this.#keyFrom = this.#headFrom
-    const keyBytes = this.#size()
-    const restBytes = this.#size()
+    const keyBytes = this.#readSize()
+    const bodyBytes = this.#readSize()
     this.#headTo = this.#keyFrom + keyBytes
-    this.#restTo = this.restFrom + restBytes
+    this.#bodyTo = this.bodyFrom + bodyBytes
   }
 
   /** The next number: nearly always one byte. */
-  #size(): number {
+  #readSize(): number {
     const { bytes, usedBytes } = this.#page
     const from = this.#keyFrom++
     const byte = bytes[from] ?? 0
@@ -242,15 +243,17 @@ export class Place<T> {
 }
 
 /** A key as a page has it, with its two numbers. */
-function headOf(name: string, restBytes: number): Buffer {
-  const head = Buffer.allocUnsafe(varintSize(name.length) + varintSize(restBytes) + name.length)
-  const nameFrom = writeVarint(head, writeVarint(head, 0, name.length), restBytes)
-  head.write(name, nameFrom, 'latin1')
+function encodeHead(keySuffix: string, bodyBytes: number): Buffer {
+  const head = Buffer.allocUnsafe(
+    varintSize(keySuffix.length) + varintSize(bodyBytes) + keySuffix.length,
+  )
+  const keyOffset = writeVarint(head, writeVarint(head, 0, keySuffix.length), bodyBytes)
+  head.write(keySuffix, keyOffset, 'latin1')
   return head
 }
 
 /** What both begin with. */
-export function commonStart(a: string, b: string): string {
+export function commonPrefix(a: string, b: string): string {
   let length = 0
   while (length < a.length && a.charCodeAt(length) === b.charCodeAt(length)) length++
   return a.slice(0, length)
@@ -259,5 +262,5 @@ export function commonStart(a: string, b: string): string {
 const isAscii = (text: string): boolean => !/[\u0080-\uffff]/.test(text)
 
 /** One character for each byte of the UTF-8. */
-export const nameOf = (key: string): string =>
+export const toByteKey = (key: string): string =>
   isAscii(key) ? key : Buffer.from(key).toString('latin1')

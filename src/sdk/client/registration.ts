@@ -1,8 +1,8 @@
 // registration.ts: a key that is there for as long as the program lives, for programs.
 import { register } from '../../connection/concurrency/registration.js'
 import { type Duration, ttlSeconds } from './duration.js'
-import { bytesOf, type Data } from './entry.js'
-import type { CallSettings, ClientLink, GiveBack } from './link.js'
+import { type Data, toBuffer } from './entry.js'
+import type { CallSettings, ClientLink, Release } from './link.js'
 
 /** How to register. */
 export interface RegisterSettings extends CallSettings {
@@ -25,33 +25,36 @@ export interface Registration {
   [Symbol.asyncDispose](): Promise<void>
 }
 
-const ttlDefault = '30s'
+const defaultTtl = '30s'
 
 export async function registerKey(
   link: ClientLink,
   { key, name, value }: { key: Buffer; name: string; value: Data },
-  { ttl = ttlDefault, onChange, ...settings }: RegisterSettings,
+  { ttl = defaultTtl, onChange, ...settings }: RegisterSettings,
 ): Promise<Registration> {
-  const what = `register ${JSON.stringify(name)}`
+  const label = `register ${JSON.stringify(name)}`
   const seconds = ttlSeconds(ttl)
-  const registered = await link.call(what, settings, (connection, call) => {
-    const options = { key, value: bytesOf(value), ttlSeconds: seconds, call }
+  const registration = await link.call(label, settings, (connection, callOptions) => {
+    const options = { key, value: toBuffer(value), ttlSeconds: seconds, call: callOptions }
     return register(connection, { ...options, ...(onChange && { onChange }) })
   })
-  const giveBack: GiveBack = (_connection, call) => registered.end(call)
-  link.held.add(giveBack)
+  const releaseOnClose: Release = (_connection, callOptions) => registration.end(callOptions)
+  link.releases.add(releaseOnClose)
   const release = async (): Promise<void> => {
-    link.held.delete(giveBack)
+    link.releases.delete(releaseOnClose)
     // The end of the client has given it back.
-    if (link.ended.aborted) return
-    await link.call(`end of ${what}`, {}, (_connection, call) => registered.end(call))
+    if (link.closeSignal.aborted) return
+    await link.call(`end of ${label}`, {}, (_connection, callOptions) =>
+      registration.end(callOptions),
+    )
   }
   return {
     key: name,
     get isThere() {
-      return registered.isThere
+      return registration.isThere
     },
-    set: (next) => link.call(what, {}, (_, call) => registered.set(bytesOf(next), call)),
+    set: (newValue) =>
+      link.call(label, {}, (_, callOptions) => registration.set(toBuffer(newValue), callOptions)),
     release,
     [Symbol.asyncDispose]: release,
   }

@@ -9,11 +9,11 @@ import type { CallOptions } from '../../connection/calls.js'
 import type { Connection } from '../../connection/connection.js'
 import type { RangeResponse, TxnResponse } from '../../protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
-import { bytesOf, type Data, type StoredKey, storedKey } from './entry.js'
-import { type Lease, leaseNumber } from './lease.js'
+import { type Data, type StoredKey, toBuffer, toStoredKey } from './entry.js'
+import { parseJson } from './json-values.js'
+import { type Lease, leaseIdToDecimal } from './lease.js'
 import type { ClientLink } from './link.js'
-import { parsedJson } from './parsed.js'
-import type { RetrySettings } from './writing.js'
+import type { RetrySettings } from './write.js'
 
 /** What a function given to transact() reads and writes with. */
 export interface Transacting {
@@ -29,9 +29,9 @@ export interface Transacting {
   delete(key: Data): void
 }
 
-type Read = StoredKey | undefined
+type ReadResult = StoredKey | undefined
 
-interface Write {
+interface BufferedWrite {
   /** undefined: delete it. */
   readonly value: Buffer | undefined
   readonly lease: string | undefined
@@ -44,69 +44,75 @@ export async function transact<T>(
   { retry = false, ...settings }: RetrySettings,
 ): Promise<T> {
   return link.call('transaction', settings, async (connection, options) => {
-    let known = new Map<string, Read>()
+    let prefetched = new Map<string, ReadResult>()
     let revision = '0'
-    for (let isAgain = false; ; isAgain = true) {
-      const attempt = new Attempt({ link, prefix, connection, options }, { known, revision })
+    for (let isRetry = false; ; isRetry = true) {
+      const attempt = new TransactionAttempt(
+        { link, prefix, connection, options },
+        { prefetched, revision },
+      )
       try {
         const result = await work(attempt)
-        const answer = await attempt.commit({ retry, isAgain })
-        if (answer !== undefined) link.hear(answer.header, settings)
-        if (answer?.succeeded !== false) return result
+        const response = await attempt.commit({ retry, isRetry })
+        if (response !== undefined) link.recordHeader(response.header, settings)
+        if (response?.succeeded !== false) return result
         // At once: what the answer says is new, and every moment makes it older.
-        known = attempt.readsIn(answer)
-        revision = answer.header?.revision ?? '0'
+        prefetched = attempt.readsFrom(response)
+        revision = response.header?.revision ?? '0'
       } catch (error) {
-        const isGone = error instanceof EtcdError && error.code === 'compacted'
-        if (!isGone) throw error
+        const isCompacted = error instanceof EtcdError && error.code === 'compacted'
+        if (!isCompacted) throw error
         // The revision of its first read was compacted before the last one.
-        known = new Map()
+        prefetched = new Map()
         revision = '0'
       }
     }
   })
 }
 
-interface Parts {
+interface AttemptDeps {
   link: ClientLink
   prefix: Buffer
   connection: Connection
   options: CallOptions
 }
 
-class Attempt implements Transacting {
-  readonly #parts: Parts
+class TransactionAttempt implements Transacting {
+  readonly #deps: AttemptDeps
   /**
    * Keys as latin1, so that each is one text. What the last attempt knows is read without a call.
    */
-  readonly #known: ReadonlyMap<string, Read>
-  readonly #reads = new Map<string, Promise<Read> | Read>()
-  readonly #writes = new Map<string, Write>()
+  readonly #prefetched: ReadonlyMap<string, ReadResult>
+  readonly #reads = new Map<string, Promise<ReadResult> | ReadResult>()
+  readonly #writes = new Map<string, BufferedWrite>()
   /** Of all reads; '0' before the first one. */
   #revision: string
-  #first: Promise<unknown> | undefined
+  #firstRead: Promise<unknown> | undefined
 
-  constructor(parts: Parts, { known, revision }: { known: Map<string, Read>; revision: string }) {
-    this.#parts = parts
-    this.#known = known
+  constructor(
+    deps: AttemptDeps,
+    { prefetched, revision }: { prefetched: Map<string, ReadResult>; revision: string },
+  ) {
+    this.#deps = deps
+    this.#prefetched = prefetched
     this.#revision = revision
   }
 
   async get(key: Data): Promise<string | undefined> {
-    const name = this.#name(key)
-    const written = this.#writes.get(name)
-    if (written !== undefined) return written.value?.toString()
-    return (await this.#read(name))?.value.toString()
+    const mapKey = this.#toMapKey(key)
+    const write = this.#writes.get(mapKey)
+    if (write !== undefined) return write.value?.toString()
+    return (await this.#read(mapKey))?.value.toString()
   }
 
   async getJson<T = unknown>(key: Data): Promise<T | undefined> {
     const text = await this.get(key)
-    return text === undefined ? undefined : parsedJson(key, text)
+    return text === undefined ? undefined : parseJson(key, text)
   }
 
   put(key: Data, value: Data, { lease }: { lease?: Lease | string } = {}): void {
-    const id = lease === undefined ? undefined : leaseNumber(lease)
-    this.#writes.set(this.#name(key), { value: bytesOf(value), lease: id })
+    const id = lease === undefined ? undefined : leaseIdToDecimal(lease)
+    this.#writes.set(this.#toMapKey(key), { value: toBuffer(value), lease: id })
   }
 
   putJson(key: Data, value: unknown, options?: { lease?: Lease | string }): void {
@@ -114,84 +120,88 @@ class Attempt implements Transacting {
   }
 
   delete(key: Data): void {
-    this.#writes.set(this.#name(key), { value: undefined, lease: undefined })
+    this.#writes.set(this.#toMapKey(key), { value: undefined, lease: undefined })
   }
 
   /** undefined: there is nothing to commit. All reads are of one revision anyway. */
   async commit({
     retry,
-    isAgain,
+    isRetry,
   }: {
     retry: boolean
-    isAgain: boolean
+    isRetry: boolean
   }): Promise<TxnResponse | undefined> {
     if (this.#writes.size === 0) return undefined
-    const { connection, options } = this.#parts
+    const { connection, options } = this.#deps
     // See bound-write.ts: each copy is bound to what was there before.
-    if (retry) await Promise.all([...this.#writes.keys()].map((name) => this.#read(name)))
+    if (retry) await Promise.all([...this.#writes.keys()].map((mapKey) => this.#read(mapKey)))
     const reads = await Promise.all(
-      [...this.#reads].map(async ([name, read]) => [name, await read] as const),
+      [...this.#reads].map(async ([mapKey, read]) => [mapKey, await read] as const),
     )
-    const compare = reads.map(([name, read]) => {
+    const compare = reads.map(([mapKey, read]) => {
       const mod_revision = String(read?.modRevision ?? 0)
-      return { key: keyOf(name), target: 2, mod_revision } as const
+      return { key: toKeyBytes(mapKey), target: 2, mod_revision } as const
     })
     const stored = new Map(reads)
-    const isThere = [...this.#writes].every(([name, write]) => isSame(stored.get(name), write))
+    const isAlreadyApplied = [...this.#writes].every(([mapKey, write]) =>
+      matchesWrite(stored.get(mapKey), write),
+    )
     // Of two copies the second one finds what the first one wrote.
-    if (retry && isAgain && isThere) return undefined
-    const success = [...this.#writes].map(([name, { value, lease }]) => {
-      const key = keyOf(name)
+    if (retry && isRetry && isAlreadyApplied) return undefined
+    const success = [...this.#writes].map(([mapKey, { value, lease }]) => {
+      const key = toKeyBytes(mapKey)
       if (value === undefined) return { request_delete_range: { key } }
-      const kept = lease ?? String(stored.get(name)?.lease ?? 0n)
-      return { request_put: { key, value, lease: kept } }
+      const leaseId = lease ?? String(stored.get(mapKey)?.lease ?? 0n)
+      return { request_put: { key, value, lease: leaseId } }
     })
-    const failure = reads.map(([name]) => ({ request_range: { key: keyOf(name) } }))
-    const copies = { ...options, isRepeatable: retry }
-    return connection.kv.txn({ compare, success, failure }, copies)
+    const failure = reads.map(([mapKey]) => ({ request_range: { key: toKeyBytes(mapKey) } }))
+    const txnOptions = { ...options, isRepeatable: retry }
+    return connection.kv.txn({ compare, success, failure }, txnOptions)
   }
 
   /** What the answer to a commit that failed says of the keys that were read. */
-  readsIn({ responses }: TxnResponse): Map<string, Read> {
-    const names = [...this.#reads.keys()]
-    return new Map(names.map((name, at) => [name, firstOf(responses[at]?.response_range)]))
+  readsFrom({ responses }: TxnResponse): Map<string, ReadResult> {
+    const mapKeys = [...this.#reads.keys()]
+    return new Map(
+      mapKeys.map((mapKey, index) => [mapKey, firstKeyOf(responses[index]?.response_range)]),
+    )
   }
 
-  #name(key: Data): string {
-    const { link, prefix } = this.#parts
-    return link.keyBelow(prefix, key).toString('latin1')
+  #toMapKey(key: Data): string {
+    const { link, prefix } = this.#deps
+    return link.fullKey(prefix, key).toString('latin1')
   }
 
-  async #read(name: string): Promise<Read> {
-    let read = this.#reads.get(name)
-    if (!this.#reads.has(name)) {
-      read = this.#known.has(name) ? this.#known.get(name) : this.#ask(name)
-      this.#reads.set(name, read)
+  async #read(mapKey: string): Promise<ReadResult> {
+    let read = this.#reads.get(mapKey)
+    if (!this.#reads.has(mapKey)) {
+      read = this.#prefetched.has(mapKey) ? this.#prefetched.get(mapKey) : this.#fetch(mapKey)
+      this.#reads.set(mapKey, read)
     }
     return read
   }
 
   /** The first answer says which revision all others are of. */
-  async #ask(name: string): Promise<Read> {
-    const { connection, options } = this.#parts
-    if (this.#revision === '0' && this.#first !== undefined) await this.#first
-    const request = { key: keyOf(name), revision: this.#revision }
-    const asked = connection.kv.range(request, options)
-    this.#first ??= asked
-    const answer = await asked
-    if (this.#revision === '0') this.#revision = answer.header?.revision ?? '0'
-    return firstOf(answer)
+  async #fetch(mapKey: string): Promise<ReadResult> {
+    const { connection, options } = this.#deps
+    if (this.#revision === '0' && this.#firstRead !== undefined) await this.#firstRead
+    const request = { key: toKeyBytes(mapKey), revision: this.#revision }
+    const pending = connection.kv.range(request, options)
+    this.#firstRead ??= pending
+    const response = await pending
+    if (this.#revision === '0') this.#revision = response.header?.revision ?? '0'
+    return firstKeyOf(response)
   }
 }
 
-function isSame(stored: Read, { value, lease }: Write): boolean {
+function matchesWrite(stored: ReadResult, { value, lease }: BufferedWrite): boolean {
   if (value === undefined || stored === undefined) return value === stored
   return stored.value.equals(value) && (lease === undefined || lease === String(stored.lease))
 }
 
-const keyOf = (name: string): Buffer => Buffer.from(name, 'latin1')
+const toKeyBytes = (mapKey: string): Buffer => Buffer.from(mapKey, 'latin1')
 
-function firstOf(answer: RangeResponse | undefined): Read {
-  const [first] = answer?.kvs ?? []
-  return first && storedKey(first)
+function firstKeyOf(response: RangeResponse | undefined): ReadResult {
+  const [first] = response?.kvs ?? []
+  return first && toStoredKey(first)
 }

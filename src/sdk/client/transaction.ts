@@ -2,8 +2,8 @@
 
 import { prefixRange } from '../../connection/key-range.js'
 import type { Compare, DeepPartial, RequestOp, TxnResponse } from '../../protocol/etcd/gen/rpc.js'
-import { bytesOf, type Data, Entry, storedKey } from './entry.js'
-import { type Lease, leaseNumber } from './lease.js'
+import { type Data, Entry, toBuffer, toStoredKey } from './entry.js'
+import { type Lease, leaseIdToDecimal } from './lease.js'
 import type { CallSettings, ClientLink } from './link.js'
 
 /**
@@ -40,8 +40,8 @@ export interface OperationResult {
   readonly deleted: number
 }
 
-const fields = { version: 0, createRevision: 1, modRevision: 2, value: 3 } as const
-const results = { '=': 0, '>': 1, '<': 2, '!=': 3 } as const
+const compareTargets = { version: 0, createRevision: 1, modRevision: 2, value: 3 } as const
+const compareResults = { '=': 0, '>': 1, '<': 2, '!=': 3 } as const
 
 /** Conditions, and what to do when they hold or not; commit() sends it. */
 export class Transaction {
@@ -57,17 +57,21 @@ export class Transaction {
   }
 
   /** All conditions have to hold. Values are compared as bytes, the rest as numbers. */
-  if(key: Data, field: ComparedField, by: ComparedBy, value: Data | number): this {
+  if(key: Data, field: ComparedField, operator: ComparedBy, value: Data | number): this {
     const operand =
       typeof value === 'number'
         ? field === 'value'
-          ? { value: bytesOf(String(value)) }
+          ? { value: toBuffer(String(value)) }
           : numberOperand(field, String(value))
         : field === 'value'
-          ? { value: bytesOf(value) }
+          ? { value: toBuffer(value) }
           : undefined
     if (operand === undefined) throw new TypeError(`${field} is compared with a number`)
-    const target = { key: this.#key(key), target: fields[field], result: results[by] }
+    const target = {
+      key: this.#fullKey(key),
+      target: compareTargets[field],
+      result: compareResults[operator],
+    }
     this.#compare.push({ ...target, ...operand })
     return this
   }
@@ -79,58 +83,60 @@ export class Transaction {
     if (rejected !== undefined) {
       throw new TypeError('a transaction does nothing before commit()')
     }
-    add(this.#into(this.#success))
+    add(this.#builderFor(this.#success))
     return this
   }
 
   /** What to do when one does not. */
   else(add: (operations: Operations) => unknown): this {
-    add(this.#into(this.#failure))
+    add(this.#builderFor(this.#failure))
     return this
   }
 
   /** Sends it. Nothing has happened before. */
   async commit(settings: CallSettings = {}): Promise<TransactionResult> {
     const request = { compare: this.#compare, success: this.#success, failure: this.#failure }
-    const answer = await this.#link.call('transaction', settings, ({ kv }, options) =>
+    const txnResponse = await this.#link.call('transaction', settings, ({ kv }, options) =>
       kv.txn(request, options),
     )
-    this.#link.hear(answer.header, settings)
+    this.#link.recordHeader(txnResponse.header, settings)
     return {
-      succeeded: answer.succeeded,
-      revision: Number(answer.header?.revision ?? 0),
-      results: answer.responses.map((response) => this.#result(response)),
+      succeeded: txnResponse.succeeded,
+      revision: Number(txnResponse.header?.revision ?? 0),
+      results: txnResponse.responses.map((response) => this.#toOperationResult(response)),
     }
   }
 
-  #result({
+  #toOperationResult({
     response_range: range,
     response_delete_range: deleted,
   }: TxnResponse['responses'][number]): OperationResult {
-    const entries = (range?.kvs ?? []).map((kv) => new Entry(storedKey(kv), this.#prefix.length))
+    const entries = (range?.kvs ?? []).map((kv) => new Entry(toStoredKey(kv), this.#prefix.length))
     return { entries, deleted: Number(deleted?.deleted ?? 0) }
   }
 
-  #into(list: DeepPartial<RequestOp>[]): Operations {
+  #builderFor(list: DeepPartial<RequestOp>[]): Operations {
     const add = (operation: DeepPartial<RequestOp>): Operations => {
       list.push(operation)
       return operations
     }
     const operations: Operations = {
       put: (key, value, { lease } = {}) => {
-        const leased = lease === undefined ? {} : { lease: leaseNumber(lease) }
-        return add({ request_put: { key: this.#key(key), value: bytesOf(value), ...leased } })
+        const leaseField = lease === undefined ? {} : { lease: leaseIdToDecimal(lease) }
+        return add({
+          request_put: { key: this.#fullKey(key), value: toBuffer(value), ...leaseField },
+        })
       },
-      get: (key) => add({ request_range: { key: this.#key(key) } }),
-      getPrefix: (prefix) => add({ request_range: prefixRange(this.#key(prefix)) }),
-      delete: (key) => add({ request_delete_range: { key: this.#key(key) } }),
-      deletePrefix: (prefix) => add({ request_delete_range: prefixRange(this.#key(prefix)) }),
+      get: (key) => add({ request_range: { key: this.#fullKey(key) } }),
+      getPrefix: (prefix) => add({ request_range: prefixRange(this.#fullKey(prefix)) }),
+      delete: (key) => add({ request_delete_range: { key: this.#fullKey(key) } }),
+      deletePrefix: (prefix) => add({ request_delete_range: prefixRange(this.#fullKey(prefix)) }),
     }
     return operations
   }
 
-  #key(key: Data): Buffer {
-    return this.#link.keyBelow(this.#prefix, key)
+  #fullKey(key: Data): Buffer {
+    return this.#link.fullKey(this.#prefix, key)
   }
 }
 

@@ -3,7 +3,7 @@
 import type { Etcd3, IOptions } from 'etcd3'
 import type { Etcd, EtcdOptions } from '../client/client.js'
 
-export interface Reached {
+export interface ConnectionInfo {
   readonly hosts: string
   /** The certificate to trust. */
   readonly ca: string | undefined
@@ -11,23 +11,26 @@ export interface Reached {
 }
 
 /** Clients of one server, closed together. */
-export class Clients {
-  readonly #opened = new Set<Etcd3 | Etcd>()
+export class ClientSet {
+  readonly #clients = new Set<Etcd3 | Etcd>()
 
-  async open({ hosts, ca, rootPassword }: Reached, options: Partial<IOptions>): Promise<Etcd3> {
-    const etcd3 = await installedEtcd3()
+  async openEtcd3(
+    { hosts, ca, rootPassword }: ConnectionInfo,
+    options: Partial<IOptions>,
+  ): Promise<Etcd3> {
+    const etcd3 = await importEtcd3()
     const client = new etcd3.Etcd3({
       hosts,
       ...(rootPassword !== undefined && { auth: { username: 'root', password: rootPassword } }),
       ...(ca !== undefined && { credentials: { rootCertificate: Buffer.from(ca) } }),
       ...options,
     })
-    this.#opened.add(client)
+    this.#clients.add(client)
     return client
   }
 
-  async openOwn(
-    { hosts, ca, rootPassword }: Reached,
+  async openEtcd(
+    { hosts, ca, rootPassword }: ConnectionInfo,
     options: Partial<EtcdOptions>,
   ): Promise<Etcd> {
     const { Etcd } = await import('../client/client.js')
@@ -37,13 +40,13 @@ export class Clients {
       ...(ca !== undefined && { tls: { ca } }),
       ...options,
     })
-    this.#opened.add(client)
+    this.#clients.add(client)
     return client
   }
 
   async close(): Promise<void> {
-    const closing = [...this.#opened].map((client) => client.close())
-    this.#opened.clear()
+    const closing = [...this.#clients].map((client) => client.close())
+    this.#clients.clear()
     await Promise.all(closing)
   }
 }
@@ -52,17 +55,17 @@ export class Clients {
 export const loadClient = (): Promise<unknown> => import('../client/client.js')
 
 /** Inside of `try`, so that bundlers take a project that does not have it. */
-async function installedEtcd3() {
+async function importEtcd3() {
   try {
     return await import('etcd3')
   } catch (cause) {
-    const other = 'etcd() gives a client that needs no other package'
-    throw new Error(`client() needs the package etcd3, which is not installed; ${other}`, { cause })
+    const hint = 'etcd() gives a client that needs no other package'
+    throw new Error(`client() needs the package etcd3, which is not installed; ${hint}`, { cause })
   }
 }
 
 /** For a program that is started beside the server. */
-export function environment(endpoint: string): Record<string, string> {
+export function serverEnvironment(endpoint: string): Record<string, string> {
   // A context that is named in the environment of the tests would lead to another cluster.
   const TSCTL_CONTEXT = ''
   return {

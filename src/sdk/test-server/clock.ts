@@ -2,15 +2,15 @@
 // need not wait for a lease to run out.
 import type { Clock, Timer } from '../../platform/clock.js'
 
-interface Pending {
-  atMs: number
+interface PendingTimer {
+  dueAtMs: number
   callback: () => void
   timer: Timer
 }
 
 export class AdvancingClock implements Clock {
   readonly #base: Clock
-  readonly #pending = new Set<Pending>()
+  readonly #pending = new Set<PendingTimer>()
   #offsetMs = 0
 
   constructor(base: Clock) {
@@ -31,7 +31,7 @@ export class AdvancingClock implements Clock {
       callback()
     }
     const timer = this.#base.after(delayMs, fire)
-    const pending: Pending = { atMs: this.now() + delayMs, callback: fire, timer }
+    const pending: PendingTimer = { dueAtMs: this.now() + delayMs, callback: fire, timer }
     this.#pending.add(pending)
     const cancel = () => {
       timer.cancel()
@@ -42,12 +42,12 @@ export class AdvancingClock implements Clock {
 
   every(intervalMs: number, callback: () => void): Timer {
     let timer: Timer
-    const next = (): Timer =>
+    const scheduleNext = (): Timer =>
       this.after(intervalMs, () => {
-        timer = next()
+        timer = scheduleNext()
         callback()
       })
-    timer = next()
+    timer = scheduleNext()
     return { cancel: () => timer.cancel() }
   }
 
@@ -59,8 +59,8 @@ export class AdvancingClock implements Clock {
   /** Calls back, in order, whoever is due now. Who calls back regularly does so once. */
   runDue(): void {
     const now = this.now()
-    const due = [...this.#pending].filter(({ atMs }) => atMs <= now)
-    for (const pending of due.sort((a, b) => a.atMs - b.atMs)) {
+    const dueTimers = [...this.#pending].filter(({ dueAtMs }) => dueAtMs <= now)
+    for (const pending of dueTimers.sort((a, b) => a.dueAtMs - b.dueAtMs)) {
       if (!this.#pending.has(pending)) continue
       pending.timer.cancel()
       pending.callback()

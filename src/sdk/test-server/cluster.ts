@@ -22,9 +22,15 @@ import { type ServerConfig, serverConfig } from '../../server/config.js'
 import type { Platform } from '../../server/platform.js'
 import { type Server, startServer } from '../../server/server.js'
 import type { Etcd, EtcdOptions } from '../client/client.js'
-import { Clients, environment } from './client.js'
-import { Ending, noteRunning, startedBy } from './ending.js'
-import { forgetPorts, freePorts, isPortTaken, keepPorts, keptPorts } from './ports.js'
+import { ClientSet, serverEnvironment } from './client.js'
+import {
+  deletePeerPorts,
+  findFreePorts,
+  isPortTaken,
+  loadPeerPorts,
+  savePeerPorts,
+} from './ports.js'
+import { registerRunning, Shutdown, startedBy } from './shutdown.js'
 
 /** How a cluster is to be; everything has a default. */
 export interface ClusterOptions {
@@ -77,33 +83,35 @@ export interface RunningCluster {
 
 /** All members serve when this resolves. @throws ConfigError, and what listening throws */
 export const startCluster = (options: ClusterOptions = {}): Promise<RunningCluster> =>
-  startClusterOn(freePorts, options)
+  startClusterWithPorts(findFreePorts, options)
 
 /** A port is somebody else's by bad luck; so often only for another reason. */
-const attemptsMax = 5
+const startAttemptsMax = 5
 
 /** @param portsOf as many ports as it is asked for, and others when it is asked again */
-export async function startClusterOn(
-  portsOf: (count: number) => Promise<number[]>,
+export async function startClusterWithPorts(
+  allocatePorts: (count: number) => Promise<number[]>,
   options: ClusterOptions,
 ): Promise<RunningCluster> {
-  const by = startedBy()
-  const kept = options.dir === undefined ? undefined : await keptPorts(options.dir)
-  const { size = kept?.length ?? 3 } = options
+  const caller = startedBy()
+  const savedPeerPorts = options.dir === undefined ? undefined : await loadPeerPorts(options.dir)
+  const { size = savedPeerPorts?.length ?? 3 } = options
   if (!Number.isInteger(size) || size < 1) throw new TypeError(`a cluster of ${size} members`)
-  if (kept !== undefined && kept.length !== size) {
-    throw new Error(`${options.dir} holds a cluster of ${kept.length} members, not of ${size}`)
+  if (savedPeerPorts !== undefined && savedPeerPorts.length !== size) {
+    throw new Error(
+      `${options.dir} holds a cluster of ${savedPeerPorts.length} members, not of ${size}`,
+    )
   }
   for (let attempt = 1; ; attempt++) {
-    const ports = await portsOf(kept === undefined ? 2 * size : size)
-    const client = ports.slice(0, size)
-    const peer = kept ?? ports.slice(size)
+    const ports = await allocatePorts(savedPeerPorts === undefined ? 2 * size : size)
+    const clientPorts = ports.slice(0, size)
+    const peerPorts = savedPeerPorts ?? ports.slice(size)
     try {
-      const cluster = await started(options, { client, peer })
-      noteRunning(cluster, { port: client[0] ?? 0, startedBy: by })
+      const cluster = await startMembers(options, { client: clientPorts, peer: peerPorts })
+      registerRunning(cluster, { port: clientPorts[0] ?? 0, startedBy: caller })
       return cluster
     } catch (error) {
-      if (!isPortTaken(error) || attempt === attemptsMax) throw error
+      if (!isPortTaken(error) || attempt === startAttemptsMax) throw error
     }
   }
 }
@@ -115,41 +123,41 @@ interface Ports {
 }
 
 /** A start that fails leaves no data behind. */
-async function started(options: ClusterOptions, { client, peer }: Ports): Promise<Cluster> {
-  const parent = options.dir ?? (await mkdtemp(path.join(tmpdir(), 'tsctl-cluster-')))
-  const names = peer.map((_, at) => `member-${at + 1}`)
-  const peerUrl = (at: number) => `http://127.0.0.1:${peer[at]}`
-  const initialCluster = names.map((name, at) => `${name}=${peerUrl(at)}`).join(',')
-  const platform = platformOf(options)
-  const members = names.map((name, at) => {
+async function startMembers(options: ClusterOptions, { client, peer }: Ports): Promise<Cluster> {
+  const parentDir = options.dir ?? (await mkdtemp(path.join(tmpdir(), 'tsctl-cluster-')))
+  const names = peer.map((_, index) => `member-${index + 1}`)
+  const peerUrl = (index: number) => `http://127.0.0.1:${peer[index]}`
+  const initialCluster = names.map((name, index) => `${name}=${peerUrl(index)}`).join(',')
+  const platform = createPlatform(options)
+  const members = names.map((name, index) => {
     const config = serverConfig({
-      ...fast,
+      ...fastTestConfig,
       ...options.config,
       name,
-      dataDir: path.join(parent, name),
-      listenClientUrls: [`http://127.0.0.1:${client[at]}`],
-      listenPeerUrls: [peerUrl(at)],
-      initialAdvertisePeerUrls: [peerUrl(at)],
+      dataDir: path.join(parentDir, name),
+      listenClientUrls: [`http://127.0.0.1:${client[index]}`],
+      listenPeerUrls: [peerUrl(index)],
+      initialAdvertisePeerUrls: [peerUrl(index)],
       initialCluster,
     })
     return new Member(config, platform)
   })
-  const cluster = new Cluster(members, options.dir === undefined ? parent : undefined)
-  const newDirs = names.map((name) => path.join(parent, name)).filter((dir) => !existsSync(dir))
+  const cluster = new Cluster(members, options.dir === undefined ? parentDir : undefined)
+  const newDirs = names.map((name) => path.join(parentDir, name)).filter((dir) => !existsSync(dir))
   try {
-    if (options.dir !== undefined) await keepPorts(parent, peer)
+    if (options.dir !== undefined) await savePeerPorts(parentDir, peer)
     await Promise.all(members.map((member) => member.start()))
   } catch (error) {
     await cluster.stop()
     for (const dir of newDirs) await rm(dir, { recursive: true, force: true })
-    if (newDirs.length === names.length) await forgetPorts(parent)
+    if (newDirs.length === names.length) await deletePeerPorts(parentDir)
     throw error
   }
   return cluster
 }
 
 /** Elections in half a second, and nothing that has to outlive the machine. */
-const fast: Partial<ServerConfig> = {
+const fastTestConfig: Partial<ServerConfig> = {
   heartbeatIntervalMs: 50,
   electionTimeoutMs: 500,
   unsafeNoFsync: true,
@@ -165,9 +173,9 @@ class Member implements ClusterMember {
   onStarted: () => void = () => {}
   readonly #config: ServerConfig
   readonly #platform: Platform
-  #starting: AbortController | undefined
+  #startAbort: AbortController | undefined
   /** One thing after the other, in the order asked for. */
-  #last: Promise<void> = Promise.resolve()
+  #lastOperation: Promise<void> = Promise.resolve()
 
   constructor(config: ServerConfig, platform: Platform) {
     this.name = config.name
@@ -181,58 +189,62 @@ class Member implements ClusterMember {
   }
 
   start(): Promise<void> {
-    const starting = new AbortController()
-    this.#starting = starting
-    return this.#then(async () => {
+    const startAbort = new AbortController()
+    this.#startAbort = startAbort
+    return this.#enqueue(async () => {
       if (this.server !== undefined) throw new Error(`start() of ${this.name}, which is running`)
-      const around = { stopGraceMs: 0, isBackground: true, signal: starting.signal }
-      this.server = await startServer(this.#config, this.#platform, around)
+      const serverOptions = { stopGraceMs: 0, isBackground: true, signal: startAbort.signal }
+      this.server = await startServer(this.#config, this.#platform, serverOptions)
       this.id = this.server.memberId
       this.onStarted()
     })
   }
 
   stop(): Promise<void> {
-    return this.#end((server) => server.close())
+    return this.#shutDown((server) => server.close())
   }
 
   kill(): Promise<void> {
-    return this.#end((server) => server.kill())
+    return this.#shutDown((server) => server.kill())
   }
 
-  #end(how: (server: Server) => Promise<void>): Promise<void> {
-    this.#starting?.abort()
-    return this.#then(async () => {
+  #shutDown(stopServer: (server: Server) => Promise<void>): Promise<void> {
+    this.#startAbort?.abort()
+    return this.#enqueue(async () => {
       const { server } = this
       this.server = undefined
-      if (server !== undefined) await how(server)
+      if (server !== undefined) await stopServer(server)
     })
   }
 
-  #then(work: () => Promise<void>): Promise<void> {
-    const done = heldOpen(this.#last.then(work))
-    this.#last = done.catch(() => {})
-    return done
+  #enqueue(work: () => Promise<void>): Promise<void> {
+    const result = keepProcessAlive(this.#lastOperation.then(work))
+    this.#lastOperation = result.catch(() => {})
+    return result
   }
 }
 
-const lookMs = 20
-const leaderMaxMs = 20_000
+const pollIntervalMs = 20
+const leaderTimeoutMs = 20_000
 
 class Cluster implements RunningCluster {
   readonly members: readonly Member[]
-  readonly #ownDir: string | undefined
-  readonly #clients = new Clients()
+  readonly #tempDir: string | undefined
+  readonly #clients = new ClientSet()
   /** The group that each member is in; all in one: everybody reaches everybody. */
   readonly #groups = new Map<ClusterMember, number>()
-  readonly #ending = new Ending({ owner: this, clients: this.#clients, end: () => this.#stop() })
-  readonly stop = this.#ending.stop
-  readonly [Symbol.asyncDispose] = this.#ending.stop
+  readonly #shutdown = new Shutdown({
+    owner: this,
+    clients: this.#clients,
+    end: () => this.#stop(),
+  })
+  readonly stop = this.#shutdown.stop
+  readonly [Symbol.asyncDispose] = this.#shutdown.stop
 
-  constructor(members: readonly Member[], ownDir: string | undefined) {
+  constructor(members: readonly Member[], tempDir: string | undefined) {
     this.members = members
-    this.#ownDir = ownDir
-    for (const member of members) member.onStarted = () => this.#cut()
+    this.#tempDir = tempDir
+    for (const member of members) member.onStarted = () => this.#applyPartitions()
   }
 
   get endpoints(): readonly string[] {
@@ -241,57 +253,61 @@ class Cluster implements RunningCluster {
 
   env(): Record<string, string> {
     const [first = ''] = this.endpoints
-    const all = this.endpoints.join(',')
-    return { ...environment(first), ETCDCTL_ENDPOINTS: all }
+    const allEndpoints = this.endpoints.join(',')
+    return { ...serverEnvironment(first), ETCDCTL_ENDPOINTS: allEndpoints }
   }
 
   etcd(options: Partial<EtcdOptions> = {}): Promise<Etcd> {
-    const reached = { hosts: this.endpoints.join(','), ca: undefined, rootPassword: undefined }
-    return this.#clients.openOwn(reached, options)
+    const connectionInfo = {
+      hosts: this.endpoints.join(','),
+      ca: undefined,
+      rootPassword: undefined,
+    }
+    return this.#clients.openEtcd(connectionInfo, options)
   }
 
   client(options: Partial<IOptions> = {}): Promise<Etcd3> {
     const [hosts = ''] = this.endpoints
-    const reached = { hosts, ca: undefined, rootPassword: undefined }
-    return this.#clients.open(reached, { hosts: [...this.endpoints], ...options })
+    const connectionInfo = { hosts, ca: undefined, rootPassword: undefined }
+    return this.#clients.openEtcd3(connectionInfo, { hosts: [...this.endpoints], ...options })
   }
 
   async leader(): Promise<ClusterMember> {
-    const untilMs = systemClock.now() + leaderMaxMs
+    const deadlineMs = systemClock.now() + leaderTimeoutMs
     for (;;) {
-      const found = this.#followed()
-      if (found !== undefined) return found
-      if (systemClock.now() >= untilMs) throw new Error('no member was followed by a majority')
-      await pause(lookMs)
+      const leader = this.#findLeader()
+      if (leader !== undefined) return leader
+      if (systemClock.now() >= deadlineMs) throw new Error('no member was followed by a majority')
+      await sleep(pollIntervalMs)
     }
   }
 
   moveLeader(to: ClusterMember): Promise<void> {
-    return heldOpen(this.#moveLeader(to))
+    return keepProcessAlive(this.#moveLeader(to))
   }
 
   async #moveLeader(to: ClusterMember): Promise<void> {
     if (to.id === undefined) throw new Error(`moveLeader() to ${to.name}, which never started`)
-    const untilMs = systemClock.now() + leaderMaxMs
+    const deadlineMs = systemClock.now() + leaderTimeoutMs
     for (;;) {
       const leader = (await this.leader()) as Member
       if (leader === to) return
       try {
-        await leader.server?.service.handOver(to.id)
+        await leader.server?.service.transferLeadership(to.id)
       } catch (error) {
         // On a busy machine another may have been elected meanwhile, or the time have been short.
-        if (systemClock.now() >= untilMs) throw error
-        await pause(lookMs)
+        if (systemClock.now() >= deadlineMs) throw error
+        await sleep(pollIntervalMs)
       }
     }
   }
 
   partition(...groups: readonly (readonly ClusterMember[])[]): void {
     this.#groups.clear()
-    for (const [at, group] of groups.entries()) {
-      for (const member of group) this.#groups.set(member, at)
+    for (const [index, group] of groups.entries()) {
+      for (const member of group) this.#groups.set(member, index)
     }
-    this.#cut()
+    this.#applyPartitions()
   }
 
   heal(): void {
@@ -301,10 +317,10 @@ class Cluster implements RunningCluster {
   async #stop(): Promise<void> {
     // All end together, so nobody is left to hand over to.
     await Promise.all(this.members.map((member) => member.kill()))
-    if (this.#ownDir !== undefined) await rm(this.#ownDir, { recursive: true, force: true })
+    if (this.#tempDir !== undefined) await rm(this.#tempDir, { recursive: true, force: true })
   }
 
-  #followed(): Member | undefined {
+  #findLeader(): Member | undefined {
     const groupOf = (member: Member) => this.#groups.get(member)
     return this.members.find((leader) => {
       if (!leader.server?.service.node.isLeader) return false
@@ -317,7 +333,7 @@ class Cluster implements RunningCluster {
   }
 
   /** Makes every transport drop what goes to, or comes from, another group. */
-  #cut(): void {
+  #applyPartitions(): void {
     const groupOf = (member: Member) => this.#groups.get(member) ?? -1
     for (const member of this.members) {
       for (const other of this.members) {
@@ -330,16 +346,16 @@ class Cluster implements RunningCluster {
   }
 }
 
-function platformOf({ log }: ClusterOptions): Platform {
-  const lines = log === undefined ? silentLog : lineLog(log.level, log.write, systemClock.wall)
-  return { files: systemFiles, random: systemRandom, clock: systemClock, log: lines }
+function createPlatform({ log }: ClusterOptions): Platform {
+  const logger = log === undefined ? silentLog : lineLog(log.level, log.write, systemClock.wall)
+  return { files: systemFiles, random: systemRandom, clock: systemClock, log: logger }
 }
 
 /** Of a timer of the machine: 24 days. */
 const longestDelayMs = 2 ** 31 - 1
 
 /** Nothing of a cluster keeps the process alive, except while somebody waits for it. */
-async function heldOpen<T>(work: Promise<T>): Promise<T> {
+async function keepProcessAlive<T>(work: Promise<T>): Promise<T> {
   const timer = systemClock.after(longestDelayMs, () => {})
   timer.hold?.()
   try {
@@ -349,5 +365,5 @@ async function heldOpen<T>(work: Promise<T>): Promise<T> {
   }
 }
 
-const pause = (ms: number): Promise<void> =>
+const sleep = (ms: number): Promise<void> =>
   new Promise((resolve) => systemClock.after(ms, resolve).hold?.())

@@ -9,73 +9,75 @@ import * as rpc from '../../protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import type { Handler, ServerCall } from '../../protocol/grpc/server/server.js'
 import { requestField } from '../../server/proposer.js'
-import type { ServiceParts } from '../../server/rpc/parts.js'
+import type { ServiceDeps } from '../../server/rpc/service-deps.js'
 import type { AuthRecords } from '../../storage/auth/store.js'
 
-const reason = 'the server was reset'
+const resetReason = 'the server was reset'
 
-export async function resetInMemory(parts: ServiceParts, auth: AuthRecords): Promise<void> {
-  await settled(parts)
-  const { store, hub, lessor, alarms } = parts
-  hub.cancelAll(reason)
+export async function resetInMemory(deps: ServiceDeps, auth: AuthRecords): Promise<void> {
+  await waitForPendingProposals(deps)
+  const { store, hub, lessor, alarms } = deps
+  hub.cancelAll(resetReason)
   store.restore([], { source: 'reset' })
   lessor.restore([])
   alarms.restore([])
-  parts.auth.restore(auth)
-  parts.auth.tokens.forgetAll()
-  parts.size.defragment()
+  deps.auth.restore(auth)
+  deps.auth.tokens.invalidateAll()
+  deps.size.defragment()
 }
 
-export async function resetOnDisk(parts: ServiceParts): Promise<void> {
-  await settled(parts)
-  const { hub, lessor, alarms, proposer } = parts
-  const who = parts.auth.rootIdentity
-  hub.cancelAll(reason)
+export async function resetOnDisk(deps: ServiceDeps): Promise<void> {
+  await waitForPendingProposals(deps)
+  const { hub, lessor, alarms, proposer } = deps
+  const rootIdentity = deps.auth.rootIdentity
+  hub.cancelAll(resetReason)
   for (const id of lessor.leases()) {
     const request = rpc.LeaseRevokeRequest.encode({ ID: id.toString() }).finish()
-    await proposer.propose(requestField.leaseRevoke, request, { who })
+    await proposer.propose(requestField.leaseRevoke, request, { identity: rootIdentity })
   }
   for (const { memberId, alarm } of alarms.list()) {
     const request = rpc.AlarmRequest.encode({ action: 2, memberID: memberId.toString(), alarm })
-    await proposer.propose(requestField.alarm, request.finish(), { who })
+    await proposer.propose(requestField.alarm, request.finish(), { identity: rootIdentity })
   }
-  const everything = { key: Buffer.from([0]), range_end: Buffer.from([0]), prev_kv: false }
-  const request = rpc.DeleteRangeRequest.encode(everything).finish()
-  await proposer.propose(requestField.deleteRange, request, { who })
-  await forgetHistory(parts)
+  const allKeysRange = { key: Buffer.from([0]), range_end: Buffer.from([0]), prev_kv: false }
+  const request = rpc.DeleteRangeRequest.encode(allKeysRange).finish()
+  await proposer.propose(requestField.deleteRange, request, { identity: rootIdentity })
+  await compactHistory(deps)
 }
 
 /** Or each reset would leave what it deleted behind, until the quota is reached. */
-async function forgetHistory({ store, proposer, auth, size }: ServiceParts): Promise<void> {
+async function compactHistory({ store, proposer, auth, size }: ServiceDeps): Promise<void> {
   const { revision } = store
   if (revision <= store.compactRevision) return
   const request = rpc.CompactionRequest.encode({ revision: String(revision), physical: false })
   const { compaction } = requestField
-  const outcome = await proposer.propose(compaction, request.finish(), { who: auth.rootIdentity })
+  const outcome = await proposer.propose(compaction, request.finish(), {
+    identity: auth.rootIdentity,
+  })
   if (outcome.kind === 'compaction') await outcome.removed
   size.defragment()
 }
 
 /** What was asked for before has come out of the log. */
-async function settled({ proposer, auth }: ServiceParts): Promise<void> {
-  const nothing = rpc.AlarmRequest.encode({ action: 0, memberID: '0', alarm: 0 }).finish()
-  await proposer.propose(requestField.alarm, nothing, { who: auth.rootIdentity })
+async function waitForPendingProposals({ proposer, auth }: ServiceDeps): Promise<void> {
+  const noOpRequest = rpc.AlarmRequest.encode({ action: 0, memberID: '0', alarm: 0 }).finish()
+  await proposer.propose(requestField.alarm, noOpRequest, { identity: auth.rootIdentity })
 }
 
 /** Revokes leases that have run out now, not within half a second; resolves when they are gone. */
-export async function expireLeases(parts: ServiceParts): Promise<void> {
+export async function expireLeases(deps: ServiceDeps): Promise<void> {
   for (;;) {
     // Each is reported once, so the server's own watch over leases does not see these.
-    const ids = parts.lessor.expired()
+    const ids = deps.lessor.takeExpired()
     if (ids.length === 0) return
-    await Promise.all(ids.map((id) => revoke(parts, id)))
+    await Promise.all(ids.map((id) => revoke(deps, id)))
   }
 }
 
-async function revoke({ proposer, auth }: ServiceParts, id: bigint): Promise<void> {
+async function revoke({ proposer, auth }: ServiceDeps, id: bigint): Promise<void> {
   const request = rpc.LeaseRevokeRequest.encode({ ID: id.toString() }).finish()
   try {
-    await proposer.propose(requestField.leaseRevoke, request, { who: auth.rootIdentity })
+    await proposer.propose(requestField.leaseRevoke, request, { identity: auth.rootIdentity })
   } catch (error) {
     // A client was faster.
     if (!(error instanceof EtcdError && error.code === 'leaseNotFound')) throw error
@@ -83,10 +85,14 @@ async function revoke({ proposer, auth }: ServiceParts, id: bigint): Promise<voi
 }
 
 /** In a directory they may be there already. */
-const known: ReadonlySet<string> = new Set(['userAlreadyExist', 'roleAlreadyExist', 'userEmpty'])
+const alreadyExistsCodes: ReadonlySet<string> = new Set([
+  'userAlreadyExist',
+  'roleAlreadyExist',
+  'userEmpty',
+])
 
 /** Adds the user root with the role root, and turns authentication on, as a client would. */
-export async function addRoot(methods: ReadonlyMap<string, Handler>, password: string) {
+export async function enableRootAuth(methods: ReadonlyMap<string, Handler>, password: string) {
   const user = { name: 'root', password, options: undefined, hashedPassword: '' }
   const steps: readonly (readonly [method: string, request: Uint8Array])[] = [
     ['UserAdd', rpc.AuthUserAddRequest.encode(user).finish()],
@@ -103,7 +109,7 @@ export async function addRoot(methods: ReadonlyMap<string, Handler>, password: s
     try {
       await handler.handle(Buffer.from(request), call)
     } catch (error) {
-      if (!(error instanceof EtcdError && known.has(error.code))) throw error
+      if (!(error instanceof EtcdError && alreadyExistsCodes.has(error.code))) throw error
     }
   }
 }

@@ -2,10 +2,10 @@
 // see how its client takes it. A method is named as in 'Put', 'KV/Put' or '*' for all.
 
 import type { Clock } from '../../platform/clock.js'
-import { millisecondsOf } from '../../protocol/etcd/duration.js'
+import { toMilliseconds } from '../../protocol/etcd/duration.js'
 import type { Handler, ServerCall, ServerStream } from '../../protocol/grpc/server/server.js'
 import { RpcError, type StatusCode, statusName } from '../../protocol/grpc/status.js'
-import { streaming, streamWith, unary } from '../../server/rpc/handlers.js'
+import { overrideStream, streaming, unary } from '../../server/rpc/handlers.js'
 
 /** How a call is to fail. */
 export interface Failure {
@@ -31,18 +31,18 @@ export interface Faults {
   clear(): void
 }
 
-interface Planned {
+interface PendingFailure {
   method: string
   error: RpcError
-  left: number
+  remaining: number
 }
 
-export class LibraryFaults implements Faults {
+export class FaultInjector implements Faults {
   readonly #clock: Clock
   readonly #latencies = new Map<string, number>()
-  #failures: Planned[] = []
-  #gate: { opened: Promise<void>; open: () => void } | undefined
-  #drop: () => void = () => {}
+  #failures: PendingFailure[] = []
+  #pauseGate: { opened: Promise<void>; open: () => void } | undefined
+  #dropConnections: () => void = () => {}
 
   constructor(clock: Clock) {
     this.#clock = clock
@@ -50,37 +50,37 @@ export class LibraryFaults implements Faults {
 
   /** What breaks the connections is only there once the server is. */
   onDrop(drop: () => void): void {
-    this.#drop = drop
+    this.#dropConnections = drop
   }
 
   dropConnections(): void {
-    this.#drop()
+    this.#dropConnections()
   }
 
   pause(): void {
-    if (this.#gate !== undefined) return
+    if (this.#pauseGate !== undefined) return
     let open = (): void => {}
     const opened = new Promise<void>((resolve) => {
       open = resolve
     })
-    this.#gate = { opened, open }
+    this.#pauseGate = { opened, open }
   }
 
   resume(): void {
-    this.#gate?.open()
-    this.#gate = undefined
+    this.#pauseGate?.open()
+    this.#pauseGate = undefined
   }
 
   latency(method: string, duration: number | string): void {
-    const ms = millisecondsOf(duration)
+    const ms = toMilliseconds(duration)
     if (ms > 0) this.#latencies.set(method, ms)
     else this.#latencies.delete(method)
   }
 
   fail(method: string, { code = 'Unavailable', message, times = 1 }: Failure = {}): void {
-    const status = statusCode(code)
+    const status = parseStatusCode(code)
     const text = message ?? `the test wants ${method} to fail`
-    this.#failures.push({ method, error: new RpcError(status, text), left: times })
+    this.#failures.push({ method, error: new RpcError(status, text), remaining: times })
   }
 
   clear(): void {
@@ -94,30 +94,31 @@ export class LibraryFaults implements Faults {
     if (handler.kind === 'unary') {
       return unary((request, call) => {
         if (!this.#isActive) return handler.handle(request, call)
-        return this.#before(path, call).then(() => handler.handle(request, call))
+        return this.#applyFaults(path, call).then(() => handler.handle(request, call))
       })
     }
     return streaming(async (stream) => {
-      if (this.#isActive) await this.#before(path, stream)
+      if (this.#isActive) await this.#applyFaults(path, stream)
       await handler.handle(this.#pausable(stream))
     })
   }
 
   get #isActive(): boolean {
-    return this.#gate !== undefined || this.#latencies.size > 0 || this.#failures.length > 0
+    return this.#pauseGate !== undefined || this.#latencies.size > 0 || this.#failures.length > 0
   }
 
-  async #before(path: string, call: ServerCall): Promise<void> {
-    const failure = this.#failures.find(({ method }) => isMethod(method, path))
+  async #applyFaults(path: string, call: ServerCall): Promise<void> {
+    const failure = this.#failures.find(({ method }) => matchesMethod(method, path))
     if (failure !== undefined) {
-      failure.left--
-      if (failure.left <= 0) this.#failures = this.#failures.filter((each) => each !== failure)
+      failure.remaining--
+      if (failure.remaining <= 0)
+        this.#failures = this.#failures.filter((candidate) => candidate !== failure)
       throw failure.error
     }
     for (const [method, ms] of this.#latencies) {
-      if (isMethod(method, path)) await this.#wait(ms, call.signal)
+      if (matchesMethod(method, path)) await this.#wait(ms, call.signal)
     }
-    await this.#gate?.opened
+    await this.#pauseGate?.opened
     call.signal.throwIfAborted()
   }
 
@@ -133,24 +134,26 @@ export class LibraryFaults implements Faults {
   }
 
   #pausable(stream: ServerStream): ServerStream {
-    return streamWith(stream, {
+    return overrideStream(stream, {
       write: (...messages) => {
-        if (this.#gate === undefined) return stream.write(...messages)
-        return this.#gate.opened.then(() => stream.write(...messages))
+        if (this.#pauseGate === undefined) return stream.write(...messages)
+        return this.#pauseGate.opened.then(() => stream.write(...messages))
       },
     })
   }
 }
 
-const isMethod = (name: string, path: string): boolean =>
+const matchesMethod = (name: string, path: string): boolean =>
   name === '*' || path === name || path.endsWith(`/${name}`) || path.endsWith(`.${name}`)
 
-function statusCode(code: StatusCode | string): StatusCode {
+function parseStatusCode(code: StatusCode | string): StatusCode {
   if (typeof code === 'number') return code
-  const plain = (text: string) => text.replaceAll('_', '').toUpperCase()
-  const found = codes.find((each) => plain(statusName(each)) === plain(code))
-  if (found === undefined) throw new TypeError(`'${code}' is no gRPC status`)
-  return found
+  const normalize = (text: string) => text.replaceAll('_', '').toUpperCase()
+  const status = errorCodes.find(
+    (candidate) => normalize(statusName(candidate)) === normalize(code),
+  )
+  if (status === undefined) throw new TypeError(`'${code}' is no gRPC status`)
+  return status
 }
 
-const codes: readonly StatusCode[] = [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16]
+const errorCodes: readonly StatusCode[] = [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16]

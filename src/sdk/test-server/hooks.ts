@@ -10,28 +10,28 @@ export interface HookOptions extends StartOptions {
   resetBeforeEach?: boolean
 }
 
-export interface Hooks {
+export interface TestRunnerHooks {
   beforeAll(callback: () => Promise<void>): unknown
   beforeEach(callback: () => Promise<void>): unknown
   afterAll(callback: () => Promise<void>): unknown
 }
 
 /** What it returns can be used inside tests and hooks, when the server is there. */
-export function serverFor(hooks: Hooks, options: HookOptions): RunningServer {
+export function registerServerHooks(hooks: TestRunnerHooks, options: HookOptions): RunningServer {
   const { resetBeforeEach = true, ...startOptions } = options
-  let started: RunningServer | undefined
+  let runningServer: RunningServer | undefined
   const server = (): RunningServer => {
-    if (started !== undefined) return started
+    if (runningServer !== undefined) return runningServer
     throw new Error('the server runs only during tests: use it inside a test or a hook')
   }
   hooks.beforeAll(async () => {
     const [server] = await Promise.all([startServer(startOptions), loadClient()])
-    started = server
+    runningServer = server
   })
   if (resetBeforeEach) hooks.beforeEach(async () => server().reset())
   hooks.afterAll(async () => {
-    await started?.stop()
-    started = undefined
+    await runningServer?.stop()
+    runningServer = undefined
   })
   return {
     get endpoint() {
@@ -44,7 +44,7 @@ export function serverFor(hooks: Hooks, options: HookOptions): RunningServer {
       return server().port
     },
     get isRunning() {
-      return started?.isRunning ?? false
+      return runningServer?.isRunning ?? false
     },
     get ca() {
       return server().ca

@@ -8,9 +8,9 @@
 // and etcd3's transport need them:
 //
 //     jest.useFakeTimers({ doNotFake: ['nextTick', 'setImmediate'] })
-import { type HookOptions, type Hooks, serverFor } from './hooks.js'
+import { type HookOptions, registerServerHooks, type TestRunnerHooks } from './hooks.js'
 import type { RunningServer } from './running-server.js'
-import { type SharedServer, sharedFor } from './shared.js'
+import { registerSharedServerHooks, type SharedServer } from './shared.js'
 
 export type { HookOptions } from './hooks.js'
 export { type RunningServer, startServer } from './library.js'
@@ -18,21 +18,24 @@ export type { SharedServer } from './shared.js'
 
 /** A server for the tests of this file, or of the describe() that this is called in. */
 export function useServer(options: HookOptions = {}): RunningServer {
-  const hooks: Hooks = {
-    beforeAll: hook('beforeAll'),
-    beforeEach: hook('beforeEach'),
-    afterAll: hook('afterAll'),
+  const hooks: TestRunnerHooks = {
+    beforeAll: globalHook('beforeAll'),
+    beforeEach: globalHook('beforeEach'),
+    afterAll: globalHook('afterAll'),
   }
-  return serverFor(hooks, options)
+  return registerServerHooks(hooks, options)
 }
 
 /** The server that test files share, emptied of the keys of this file before each of its tests. */
 export const useSharedServer = (): SharedServer =>
-  sharedFor({ beforeEach: hook('beforeEach'), afterAll: hook('afterAll') })
+  registerSharedServerHooks({
+    beforeEach: globalHook('beforeEach'),
+    afterAll: globalHook('afterAll'),
+  })
 
-function hook(name: keyof Hooks): Hooks[keyof Hooks] {
-  const found: unknown = Reflect.get(globalThis, name)
-  if (typeof found !== 'function')
+function globalHook(name: keyof TestRunnerHooks): TestRunnerHooks[keyof TestRunnerHooks] {
+  const jestHook: unknown = Reflect.get(globalThis, name)
+  if (typeof jestHook !== 'function')
     throw new Error(`${name}() is not there: is this a test of jest?`)
-  return (callback) => found(callback)
+  return (callback) => jestHook(callback)
 }

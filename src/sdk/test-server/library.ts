@@ -14,16 +14,16 @@ import { type Clock, systemClock } from '../../platform/clock.js'
 import { systemFiles } from '../../platform/files.js'
 import { lineLog, silentLog } from '../../platform/log.js'
 import { systemRandom } from '../../platform/random.js'
-import { millisecondsOf } from '../../protocol/etcd/duration.js'
+import { toMilliseconds } from '../../protocol/etcd/duration.js'
 import type { ServerTls } from '../../protocol/grpc/server/server.js'
 import { type ServerConfig, serverConfig } from '../../server/config.js'
 import { startServer as startMember } from '../../server/server.js'
-import { selfSigned } from '../../server/tls/self-signed.js'
+import { createSelfSigned } from '../../server/tls/self-signed.js'
 import { AdvancingClock } from './clock.js'
-import { addRoot, expireLeases, resetInMemory, resetOnDisk } from './control.js'
-import { noteRunning, startedBy } from './ending.js'
-import { LibraryFaults } from './faults.js'
-import { Running, type RunningServer, type StartOptions } from './running-server.js'
+import { enableRootAuth, expireLeases, resetInMemory, resetOnDisk } from './control.js'
+import { FaultInjector } from './faults.js'
+import { type RunningServer, ServerHandle, type StartOptions } from './running-server.js'
+import { registerRunning, startedBy } from './shutdown.js'
 import { startInThread } from './thread.js'
 
 export {
@@ -38,17 +38,17 @@ export { type ShareOptions, shareServer } from './thread.js'
 
 /** Starts a server; it serves when this resolves. @throws ConfigError, and what listening throws */
 export async function startServer(options: StartOptions = {}): Promise<RunningServer> {
-  const by = startedBy()
-  const running = options.thread ? await startInThread(options) : await startHere(options)
-  noteRunning(running, { port: running.port, startedBy: by })
-  return running
+  const caller = startedBy()
+  const server = options.thread ? await startInThread(options) : await startInCurrentThread(options)
+  registerRunning(server, { port: server.port, startedBy: caller })
+  return server
 }
 
-async function startHere(options: StartOptions): Promise<RunningServer> {
+async function startInCurrentThread(options: StartOptions): Promise<RunningServer> {
   const clock = new AdvancingClock(options.clock ?? systemClock)
-  const faults = new LibraryFaults(systemClock)
-  const tls = tlsOf(options)
-  const server = await startMember(configOf(options), platformOf(options, clock), {
+  const faults = new FaultInjector(systemClock)
+  const tls = createTls(options)
+  const server = await startMember(createConfig(options), createPlatform(options, clock), {
     wrap: faults.wrap,
     networkClock: systemClock,
     stopGraceMs: 0,
@@ -57,15 +57,18 @@ async function startHere(options: StartOptions): Promise<RunningServer> {
   })
   faults.onDrop(server.dropConnections)
   const { auth } = options
-  if (auth !== undefined) await addRoot(server.methods, auth.rootPassword)
+  if (auth !== undefined) await enableRootAuth(server.methods, auth.rootPassword)
   const { service } = server
-  const firstUsers = service.auth.records()
-  return new Running({
-    ...{ endpoint: server.endpoints[0] ?? '', ca: ownCa(options, tls), auth, faults },
+  const initialAuthRecords = service.auth.records()
+  return new ServerHandle({
+    endpoint: server.endpoints[0] ?? '',
+    ca: selfSignedCa(options, tls),
+    auth,
+    faults,
     clock: {
       now: () => clock.now(),
       async advance(duration) {
-        clock.shift(millisecondsOf(duration))
+        clock.shift(toMilliseconds(duration))
         await expireLeases(service)
         clock.runDue()
       },
@@ -73,7 +76,7 @@ async function startHere(options: StartOptions): Promise<RunningServer> {
     async reset() {
       faults.clear()
       await (service.config.dataDir === undefined
-        ? resetInMemory(service, firstUsers)
+        ? resetInMemory(service, initialAuthRecords)
         : resetOnDisk(service))
     },
     async end() {
@@ -83,7 +86,7 @@ async function startHere(options: StartOptions): Promise<RunningServer> {
   })
 }
 
-function configOf(options: StartOptions): ServerConfig {
+function createConfig(options: StartOptions): ServerConfig {
   const { port = 0, host = '127.0.0.1', storage = 'memory', tls, limits = {} } = options
   const scheme = tls ? 'https' : 'http'
   const url = `${scheme}://${host.includes(':') ? `[${host}]` : host}:${port}`
@@ -102,17 +105,19 @@ function configOf(options: StartOptions): ServerConfig {
   return { ...config, listenPeerUrls: [] }
 }
 
-function platformOf({ log }: StartOptions, clock: Clock) {
-  const lines = log === undefined ? silentLog : lineLog(log.level, log.write, systemClock.wall)
-  return { files: systemFiles, random: systemRandom, clock, log: lines }
+function createPlatform({ log }: StartOptions, clock: Clock) {
+  const logger = log === undefined ? silentLog : lineLog(log.level, log.write, systemClock.wall)
+  return { files: systemFiles, random: systemRandom, clock, log: logger }
 }
 
-function tlsOf({ tls, host = '127.0.0.1' }: StartOptions): ServerTls | undefined {
+function createTls({ tls, host = '127.0.0.1' }: StartOptions): ServerTls | undefined {
   if (tls === undefined || tls === false) return undefined
   if (tls !== true) return tls
   const serial = systemRandom.bytes(15)
-  return selfSigned([...new Set(['localhost', host])], { nowMs: systemClock.wall(), serial })
+  return createSelfSigned([...new Set(['localhost', host])], { nowMs: systemClock.wall(), serial })
 }
 
-const ownCa = ({ tls }: StartOptions, made: ServerTls | undefined): string | undefined =>
-  tls === true ? made?.cert.toString() : undefined
+const selfSignedCa = (
+  { tls }: StartOptions,
+  serverTls: ServerTls | undefined,
+): string | undefined => (tls === true ? serverTls?.cert.toString() : undefined)

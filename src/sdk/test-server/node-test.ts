@@ -5,9 +5,9 @@
 //     const server = useServer()
 //     test('...', async () => { const client = await server.client() ... })
 import { after, before, beforeEach } from 'node:test'
-import { type HookOptions, serverFor } from './hooks.js'
+import { type HookOptions, registerServerHooks } from './hooks.js'
 import type { RunningServer } from './running-server.js'
-import { type SharedServer, sharedFor } from './shared.js'
+import { registerSharedServerHooks, type SharedServer } from './shared.js'
 
 export type { HookOptions } from './hooks.js'
 export { type RunningServer, startServer } from './library.js'
@@ -15,7 +15,8 @@ export type { SharedServer } from './shared.js'
 
 /** A server for the tests of this file, or of the describe() that this is called in. */
 export const useServer = (options: HookOptions = {}): RunningServer =>
-  serverFor({ beforeAll: before, beforeEach, afterAll: after }, options)
+  registerServerHooks({ beforeAll: before, beforeEach, afterAll: after }, options)
 
 /** The server that test files share, emptied of the keys of this file before each of its tests. */
-export const useSharedServer = (): SharedServer => sharedFor({ beforeEach, afterAll: after })
+export const useSharedServer = (): SharedServer =>
+  registerSharedServerHooks({ beforeEach, afterAll: after })

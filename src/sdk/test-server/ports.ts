@@ -10,17 +10,17 @@ const portMin = 20_000
 /** Linux begins here with ports for clients; other systems higher. */
 const portEnd = 32_768
 /** More than a program uses as a rule. */
-const portsAProcess = 64
+const portsPerProcess = 64
 
 /** Programs that run side by side have different process ids, and so begin apart. */
-let next = portMin + ((process.pid * portsAProcess) % (portEnd - portMin - portsAProcess))
+let nextPort = portMin + ((process.pid * portsPerProcess) % (portEnd - portMin - portsPerProcess))
 
 /** All different, and free a moment ago. @throws Error when there are none */
-export async function freePorts(count: number): Promise<number[]> {
+export async function findFreePorts(count: number): Promise<number[]> {
   const ports: number[] = []
   for (let tried = portMin; tried < portEnd && ports.length < count; tried++) {
-    const port = next
-    next = port + 1 < portEnd ? port + 1 : portMin
+    const port = nextPort
+    nextPort = port + 1 < portEnd ? port + 1 : portMin
     if (await isFree(port)) ports.push(port)
   }
   if (ports.length < count) throw new Error(`no free port between ${portMin} and ${portEnd}`)
@@ -45,15 +45,15 @@ export function isPortTaken(error: unknown): boolean {
   return ('code' in error && error.code === 'EADDRINUSE') || isPortTaken(error.cause)
 }
 
-const fileOf = (dir: string): string => path.join(dir, 'peer-ports.json')
+const peerPortsFile = (dir: string): string => path.join(dir, 'peer-ports.json')
 
 /**
  * The ports by which the members of a cluster know each other, kept beside their data: members
  * that come back have to find each other where they were. One port a member, in their order;
  * undefined: the directory holds no cluster yet.
  */
-export async function keptPorts(dir: string): Promise<number[] | undefined> {
-  const file = fileOf(dir)
+export async function loadPeerPorts(dir: string): Promise<number[] | undefined> {
+  const file = peerPortsFile(dir)
   let text: string
   try {
     text = await readFile(file, 'utf8')
@@ -66,9 +66,10 @@ export async function keptPorts(dir: string): Promise<number[] | undefined> {
   throw new Error(`${file} holds no ports`)
 }
 
-export async function keepPorts(dir: string, ports: readonly number[]): Promise<void> {
+export async function savePeerPorts(dir: string, ports: readonly number[]): Promise<void> {
   await mkdir(dir, { recursive: true })
-  await writeFile(fileOf(dir), JSON.stringify(ports))
+  await writeFile(peerPortsFile(dir), JSON.stringify(ports))
 }
 
-export const forgetPorts = (dir: string): Promise<void> => rm(fileOf(dir), { force: true })
+export const deletePeerPorts = (dir: string): Promise<void> =>
+  rm(peerPortsFile(dir), { force: true })

@@ -5,9 +5,9 @@ import type { LogLevel } from '../../platform/log.js'
 import type { ServerTls } from '../../protocol/grpc/server/server.js'
 import type { ServerConfig } from '../../server/config.js'
 import type { Etcd, EtcdOptions } from '../client/client.js'
-import { Clients, environment, type Reached } from './client.js'
-import { Ending } from './ending.js'
+import { ClientSet, type ConnectionInfo, serverEnvironment } from './client.js'
 import type { Faults } from './faults.js'
+import { Shutdown } from './shutdown.js'
 
 /** How a server is to be; everything has a default. */
 export interface StartOptions {
@@ -68,38 +68,38 @@ export interface RunningServer {
 }
 
 /** What differs between a server in this thread and one in a thread of its own. */
-export interface RunningParts extends Pick<RunningServer, 'ca' | 'clock' | 'faults' | 'reset'> {
+export interface ServerHandleDeps extends Pick<RunningServer, 'ca' | 'clock' | 'faults' | 'reset'> {
   endpoint: string
   auth: StartOptions['auth']
   /** Ends the server, after its clients. */
   end(): Promise<void>
 }
 
-export class Running implements RunningServer {
+export class ServerHandle implements RunningServer {
   readonly endpoint: string
   readonly hosts: string
   readonly port: number
   readonly ca: string | undefined
   readonly faults: Faults
   readonly clock: RunningServer['clock']
-  readonly #parts: RunningParts
-  readonly #clients = new Clients()
-  readonly #ending = new Ending({
+  readonly #deps: ServerHandleDeps
+  readonly #clients = new ClientSet()
+  readonly #shutdown = new Shutdown({
     owner: this,
     clients: this.#clients,
-    end: () => this.#parts.end(),
+    end: () => this.#deps.end(),
   })
-  readonly stop = this.#ending.stop
-  readonly [Symbol.asyncDispose] = this.#ending.stop
+  readonly stop = this.#shutdown.stop
+  readonly [Symbol.asyncDispose] = this.#shutdown.stop
 
-  constructor(parts: RunningParts) {
-    const { endpoint, ca, faults, clock } = parts
+  constructor(deps: ServerHandleDeps) {
+    const { endpoint, ca, faults, clock } = deps
     this.endpoint = endpoint
     this.hosts = endpoint
     this.port = Number(new URL(endpoint).port)
     this.ca = ca
     this.faults = faults
-    this.#parts = parts
+    this.#deps = deps
     this.clock = {
       now: clock.now,
       advance: async (duration) => {
@@ -110,34 +110,34 @@ export class Running implements RunningServer {
   }
 
   get isRunning(): boolean {
-    return !this.#ending.isBegun
+    return !this.#shutdown.hasStarted
   }
 
   env(): Record<string, string> {
-    return environment(this.endpoint)
+    return serverEnvironment(this.endpoint)
   }
 
   async client(options: Partial<IOptions> = {}): Promise<Etcd3> {
     this.#checkRunning('client()')
-    return this.#clients.open(this.#reached(), options)
+    return this.#clients.openEtcd3(this.#connectionInfo(), options)
   }
 
   async etcd(options: Partial<EtcdOptions> = {}): Promise<Etcd> {
     this.#checkRunning('etcd()')
-    return this.#clients.openOwn(this.#reached(), options)
+    return this.#clients.openEtcd(this.#connectionInfo(), options)
   }
 
   async reset(): Promise<void> {
     this.#checkRunning('reset()')
-    await this.#parts.reset()
+    await this.#deps.reset()
   }
 
-  #reached(): Reached {
-    return { hosts: this.hosts, ca: this.ca, rootPassword: this.#parts.auth?.rootPassword }
+  #connectionInfo(): ConnectionInfo {
+    return { hosts: this.hosts, ca: this.ca, rootPassword: this.#deps.auth?.rootPassword }
   }
 
-  #checkRunning(what: string): void {
+  #checkRunning(operation: string): void {
     if (this.isRunning) return
-    throw new Error(`${what} needs a running server; the one on port ${this.port} was stopped`)
+    throw new Error(`${operation} needs a running server; the one on port ${this.port} was stopped`)
   }
 }

@@ -10,7 +10,7 @@
 import { systemEnvironment } from '../../platform/environment.js'
 import { systemRandom } from '../../platform/random.js'
 import type { Etcd } from '../client/client.js'
-import type { Hooks } from './hooks.js'
+import type { TestRunnerHooks } from './hooks.js'
 
 /** What a test file has of the server that it shares with others. */
 export interface SharedServer {
@@ -23,37 +23,40 @@ export interface SharedServer {
 }
 
 /** What it returns can be used inside tests and hooks. */
-export function sharedFor({ beforeEach, afterAll }: Omit<Hooks, 'beforeAll'>): SharedServer {
+export function registerSharedServerHooks({
+  beforeEach,
+  afterAll,
+}: Omit<TestRunnerHooks, 'beforeAll'>): SharedServer {
   const prefix = `tests-${systemRandom.bytes(8).toString('hex')}/`
-  let opened: Promise<Etcd> | undefined
+  let clientPromise: Promise<Etcd> | undefined
   const etcd = (): Promise<Etcd> => {
-    opened ??= open(prefix)
-    return opened
+    clientPromise ??= openClient(prefix)
+    return clientPromise
   }
   beforeEach(async () => {
     await (await etcd()).deletePrefix('')
   })
   afterAll(async () => {
-    const client = await opened?.catch(() => undefined)
+    const client = await clientPromise?.catch(() => undefined)
     await client?.deletePrefix('').catch(() => undefined)
     await client?.close()
   })
   return {
     get endpoint() {
-      return endpointOf(systemEnvironment)
+      return sharedEndpoint(systemEnvironment)
     },
     prefix,
     etcd,
   }
 }
 
-async function open(prefix: string): Promise<Etcd> {
+async function openClient(prefix: string): Promise<Etcd> {
   const { Etcd } = await import('../client/client.js')
-  return new Etcd(endpointOf(systemEnvironment), prefix)
+  return new Etcd(sharedEndpoint(systemEnvironment), prefix)
 }
 
-function endpointOf({ TSCTL_SERVER_URL: endpoint }: typeof systemEnvironment): string {
+function sharedEndpoint({ TSCTL_SERVER_URL: endpoint }: typeof systemEnvironment): string {
   if (endpoint !== undefined) return endpoint
-  const how = 'call shareServer() in the global setup, or put `tsctl run -- ` before the command'
-  throw new Error(`there is no server to share: ${how}`)
+  const hint = 'call shareServer() in the global setup, or put `tsctl run -- ` before the command'
+  throw new Error(`there is no server to share: ${hint}`)
 }

@@ -5,25 +5,25 @@
 // not a promise (faults, the time) this thread waits for it, so that a fault is in force when the
 // next line of the test runs.
 import { MessageChannel, type MessagePort, receiveMessageOnPort, Worker } from 'node:worker_threads'
-import { setVariables } from '../../platform/environment.js'
-import { environment } from './client.js'
+import { setEnvironmentVariables } from '../../platform/environment.js'
+import { serverEnvironment } from './client.js'
 import type { Faults } from './faults.js'
 import {
-  Running,
-  type RunningParts,
   type RunningServer,
+  ServerHandle,
+  type ServerHandleDeps,
   type StartOptions,
 } from './running-server.js'
 
 /** What the thread is asked for; `wake`: somebody sleeps until it is answered. */
-export interface Request {
+export interface WorkerRequest {
   id: number
   method: string
   args: readonly unknown[]
   wake?: Int32Array
 }
 
-export interface Answer {
+export interface WorkerResponse {
   id: number
   result?: unknown
   error?: string
@@ -35,32 +35,36 @@ interface LogLine {
 }
 
 /** Longer than anything that answers at once, short enough to end a test that hangs. */
-const answerWithinMs = 10_000
+const syncCallTimeoutMs = 10_000
 
-export interface Started {
+export interface WorkerStartResult {
   endpoint: string
   ca: string | undefined
 }
 
 /** @throws whatever starting throws, as an Error of the same message */
 export async function startInThread(options: StartOptions): Promise<RunningServer> {
-  const { clock, log, ...rest } = options
+  const { clock, log, ...workerOptions } = options
   if (clock !== undefined) throw new TypeError('a clock cannot be given to another thread')
-  const thread = new Thread((line) => log?.write(line))
+  const thread = new ServerThread((line) => log?.write(line))
   try {
     const level = log?.level
-    const started = (await thread.ask('start', { ...rest, thread: false }, level)) as Started
-    return new Running({ ...started, ...remoteControl(thread), auth: options.auth })
+    const startResult = (await thread.call(
+      'start',
+      { ...workerOptions, thread: false },
+      level,
+    )) as WorkerStartResult
+    return new ServerHandle({ ...startResult, ...remoteControl(thread), auth: options.auth })
   } catch (error) {
-    await thread.end()
+    await thread.terminate()
     throw error
   }
 }
 
-class Thread {
+class ServerThread {
   readonly #worker: Worker
   readonly #port: MessagePort
-  readonly #pending = new Map<number, (answer: Answer) => void>()
+  readonly #pending = new Map<number, (response: WorkerResponse) => void>()
   readonly #onLine: (line: string) => void
   #lastId = 0
 
@@ -68,18 +72,18 @@ class Thread {
     const { port1, port2 } = new MessageChannel()
     const file = new URL('./worker.js', import.meta.url)
     this.#worker = new Worker(file, { workerData: port2, transferList: [port2] })
-    this.#worker.on('error', (error) => this.#fail(error))
+    this.#worker.on('error', (error) => this.#failPending(error))
     this.#port = port1
-    this.#port.on('message', (message: Answer | LogLine) => this.#onMessage(message))
+    this.#port.on('message', (message: WorkerResponse | LogLine) => this.#onMessage(message))
     this.#onLine = onLine
-    this.#rest()
+    this.#unrefIfIdle()
   }
 
-  ask(method: string, ...args: readonly unknown[]): Promise<unknown> {
+  call(method: string, ...args: readonly unknown[]): Promise<unknown> {
     return new Promise((resolve, reject) => {
-      this.#hold()
+      this.#ref()
       this.#post({ method, args }, ({ result, error }) => {
-        this.#rest()
+        this.#unrefIfIdle()
         if (error === undefined) resolve(result)
         else reject(new Error(error))
       })
@@ -87,84 +91,84 @@ class Thread {
   }
 
   /** Sleeps until the thread has answered. */
-  askNow(method: string, ...args: readonly unknown[]): unknown {
+  callSync(method: string, ...args: readonly unknown[]): unknown {
     const wake = new Int32Array(new SharedArrayBuffer(4))
-    let answered: Answer | undefined
-    this.#post({ method, args, wake }, (answer) => {
-      answered = answer
+    let syncResponse: WorkerResponse | undefined
+    this.#post({ method, args, wake }, (response) => {
+      syncResponse = response
     })
-    if (Atomics.wait(wake, 0, 0, answerWithinMs) === 'timed-out') {
+    if (Atomics.wait(wake, 0, 0, syncCallTimeoutMs) === 'timed-out') {
       throw new Error(`the server's thread does not answer ${method}`)
     }
-    for (let next = receiveMessageOnPort(this.#port); next; ) {
-      this.#onMessage(next.message as Answer | LogLine)
-      next = receiveMessageOnPort(this.#port)
+    for (let received = receiveMessageOnPort(this.#port); received; ) {
+      this.#onMessage(received.message as WorkerResponse | LogLine)
+      received = receiveMessageOnPort(this.#port)
     }
-    if (answered?.error !== undefined) throw new TypeError(answered.error)
-    return answered?.result
+    if (syncResponse?.error !== undefined) throw new TypeError(syncResponse.error)
+    return syncResponse?.result
   }
 
-  async end(): Promise<void> {
+  async terminate(): Promise<void> {
     this.#port.close()
     await this.#worker.terminate()
   }
 
-  #post(request: Omit<Request, 'id'>, onAnswer: (answer: Answer) => void): void {
+  #post(request: Omit<WorkerRequest, 'id'>, onResponse: (response: WorkerResponse) => void): void {
     const id = ++this.#lastId
-    this.#pending.set(id, onAnswer)
+    this.#pending.set(id, onResponse)
     this.#port.postMessage({ ...request, id })
   }
 
-  #onMessage(message: Answer | LogLine): void {
+  #onMessage(message: WorkerResponse | LogLine): void {
     if ('line' in message) {
       this.#onLine(message.line)
       return
     }
-    const onAnswer = this.#pending.get(message.id)
+    const onResponse = this.#pending.get(message.id)
     this.#pending.delete(message.id)
-    onAnswer?.(message)
+    onResponse?.(message)
   }
 
-  #fail(error: Error): void {
-    for (const [id, onAnswer] of [...this.#pending]) onAnswer({ id, error: error.message })
+  #failPending(error: Error): void {
+    for (const [id, onResponse] of [...this.#pending]) onResponse({ id, error: error.message })
     this.#pending.clear()
   }
 
   /** While an answer is awaited the process must live for it; else not for the server's sake. */
-  #hold(): void {
+  #ref(): void {
     this.#worker.ref()
     this.#port.ref()
   }
 
-  #rest(): void {
+  #unrefIfIdle(): void {
     if (this.#pending.size > 0) return
     this.#worker.unref()
     this.#port.unref()
   }
 }
 
-function remoteControl(thread: Thread): Omit<RunningParts, 'auth' | 'ca' | 'endpoint'> {
-  const fault =
+function remoteControl(thread: ServerThread): Omit<ServerHandleDeps, 'auth' | 'ca' | 'endpoint'> {
+  const remoteFault =
     (name: keyof Faults) =>
     (...args: readonly unknown[]) =>
-      void thread.askNow('fault', name, ...args)
+      void thread.callSync('fault', name, ...args)
   return {
     faults: {
-      dropConnections: fault('dropConnections'),
-      pause: fault('pause'),
-      resume: fault('resume'),
-      latency: fault('latency'),
-      fail: fault('fail'),
-      clear: fault('clear'),
+      dropConnections: remoteFault('dropConnections'),
+      pause: remoteFault('pause'),
+      resume: remoteFault('resume'),
+      latency: remoteFault('latency'),
+      fail: remoteFault('fail'),
+      clear: remoteFault('clear'),
     },
     clock: {
-      now: () => Number(thread.askNow('now')),
-      advance: async (duration) => void (await thread.ask('advance', duration)),
+      now: () => Number(thread.callSync('now')),
+      advance: async (duration) => void (await thread.call('advance', duration)),
     },
-    reset: async () => void (await thread.ask('reset')),
+    reset: async () => void (await thread.call('reset')),
     async end() {
-      await thread.ask('stop')
-      await thread.end()
+      await thread.call('stop')
+      await thread.terminate()
     },
   }
 }
@@ -178,6 +182,6 @@ export type ShareOptions = Omit<StartOptions, 'auth' | 'clock' | 'thread' | 'tls
  */
 export async function shareServer(options: ShareOptions = {}): Promise<() => Promise<void>> {
   const server = await startInThread(options)
-  setVariables(environment(server.endpoint))
+  setEnvironmentVariables(serverEnvironment(server.endpoint))
   return () => server.stop()
 }

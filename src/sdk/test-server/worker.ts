@@ -5,7 +5,7 @@ import type { LogLevel } from '../../platform/log.js'
 import type { Faults } from './faults.js'
 import { startServer } from './library.js'
 import type { RunningServer, StartOptions } from './running-server.js'
-import type { Answer, Request, Started } from './thread.js'
+import type { WorkerRequest, WorkerResponse, WorkerStartResult } from './thread.js'
 
 // The thread was started with nothing but this.
 const port = workerData as MessagePort
@@ -13,43 +13,46 @@ let server: RunningServer | undefined
 
 const methods: Readonly<Record<string, (...args: readonly unknown[]) => unknown>> = {
   start: (options, level) => start(options as StartOptions, level as LogLevel | undefined),
-  reset: () => running().reset(),
-  stop: () => running().stop(),
-  now: () => running().clock.now(),
-  advance: (duration) => running().clock.advance(duration as number | string),
+  reset: () => requireServer().reset(),
+  stop: () => requireServer().stop(),
+  now: () => requireServer().clock.now(),
+  advance: (duration) => requireServer().clock.advance(duration as number | string),
   // The arguments were typed where they came from.
   fault(name, ...args) {
-    const { faults } = running()
+    const { faults } = requireServer()
     Reflect.apply(faults[name as keyof Faults], faults, args)
   },
 }
 
-port.on('message', (request: Request) => {
-  void answer(request)
+port.on('message', (request: WorkerRequest) => {
+  void handleRequest(request)
 })
 
-async function answer({ id, method, args, wake }: Request): Promise<void> {
-  let given: Answer
+async function handleRequest({ id, method, args, wake }: WorkerRequest): Promise<void> {
+  let response: WorkerResponse
   try {
     // What somebody sleeps for answers at once, and must not wait for a turn of the loop.
     const result = methods[method]?.(...args)
-    given = { id, result: wake === undefined ? await result : result }
+    response = { id, result: wake === undefined ? await result : result }
   } catch (error) {
-    given = { id, error: (error as Error).message }
+    response = { id, error: (error as Error).message }
   }
-  port.postMessage(given)
+  port.postMessage(response)
   if (wake === undefined) return
   Atomics.store(wake, 0, 1)
   Atomics.notify(wake, 0)
 }
 
-async function start(options: StartOptions, level: LogLevel | undefined): Promise<Started> {
+async function start(
+  options: StartOptions,
+  level: LogLevel | undefined,
+): Promise<WorkerStartResult> {
   const write = (line: string): void => port.postMessage({ line })
   server = await startServer({ ...options, ...(level && { log: { level, write } }) })
   return { endpoint: server.endpoint, ca: server.ca }
 }
 
-function running(): RunningServer {
+function requireServer(): RunningServer {
   if (server === undefined) throw new Error('the server of this thread has not started')
   return server
 }

@@ -19,7 +19,7 @@ interface AccessRules {
   isCommonNameUser: boolean
 }
 
-interface Visit {
+interface AccessRequest {
   /** Host of the request, with its port if it has one. */
   host: string
   origin: string
@@ -29,25 +29,26 @@ interface Visit {
   isGateway: boolean
 }
 
-export interface Admission {
+export interface AccessDecision {
   /** Undefined: go on. */
-  refusal?: Reply
+  rejection?: Reply
   headers: Readonly<Record<string, string>>
 }
 
-export function admission(rules: AccessRules, visit: Visit): Admission {
-  const { host, origin, isTls, isGateway, commonName } = visit
+export function checkAccess(rules: AccessRules, request: AccessRequest): AccessDecision {
+  const { host, origin, isTls, isGateway, commonName } = request
   if (!isTls) {
-    const name = hostname(host)
-    if (!allows(rules.hostWhitelist, name)) return { refusal: unrecognized(name), headers: {} }
+    const name = stripPort(host)
+    if (!isAllowed(rules.hostWhitelist, name))
+      return { rejection: unrecognizedHostReply(name), headers: {} }
   } else if (rules.isCommonNameUser && isGateway && commonName !== '') {
-    return { refusal: textError(400, nameIgnored), headers: {} }
+    return { rejection: textError(400, commonNameIgnoredMessage), headers: {} }
   }
   if (rules.cors.includes('*')) return { headers: corsHeaders('*') }
   return { headers: rules.cors.includes(origin) ? corsHeaders(origin) : {} }
 }
 
-const allows = (list: readonly string[], name: string): boolean =>
+const isAllowed = (list: readonly string[], name: string): boolean =>
   list.includes('*') || list.includes(name)
 
 const corsHeaders = (origin: string): Record<string, string> => ({
@@ -57,16 +58,16 @@ const corsHeaders = (origin: string): Record<string, string> => ({
 })
 
 /** Without its port, if it has the form host:port or [host]:port, as for Go. */
-export function hostname(host: string): string {
-  const [, bracketed, plain] = /^(?:\[([^[\]]*)\]|([^:[\]]*)):[^:[\]]*$/.exec(host) ?? []
-  return bracketed ?? plain ?? host
+export function stripPort(host: string): string {
+  const [, bracketed, unbracketed] = /^(?:\[([^[\]]*)\]|([^:[\]]*)):[^:[\]]*$/.exec(host) ?? []
+  return bracketed ?? unbracketed ?? host
 }
 
-const nameIgnored =
+const commonNameIgnoredMessage =
   'CommonName of client sending a request against gateway will be ignored and not used as expected'
 
 /** etcd's words: they tell what to do. */
-const unrecognized = (name: string): Reply =>
+const unrecognizedHostReply = (name: string): Reply =>
   textError(
     421,
     `

@@ -2,19 +2,19 @@
 // the body of the answer what it says, a line for each message of a stream.
 import { once } from 'node:events'
 import type { IncomingMessage, ServerResponse } from 'node:http'
-import { type Handler, peerOf, type ServerCall } from '../../protocol/grpc/server/server.js'
+import { type Handler, identifyPeer, type ServerCall } from '../../protocol/grpc/server/server.js'
 import { RpcError, Status } from '../../protocol/grpc/status.js'
 import {
-  exchange,
-  failureOf,
+  findGatewayMethod,
   type GatewayFailure,
-  isStreamed,
-  methodAt,
-  stopped,
+  isStreaming,
+  rejectOnStop,
+  runGatewayCall,
+  toGatewayFailure,
 } from './gateway.js'
-import { json } from './reply.js'
+import { jsonContentType } from './reply.js'
 
-export interface GatewayParts {
+export interface GatewayDeps {
   handlers: ReadonlyMap<string, Handler>
   bodyBytesMax: number
   /** Of the request. */
@@ -24,35 +24,41 @@ export interface GatewayParts {
 }
 
 export async function serveGateway(
-  { handlers, bodyBytesMax, pathname, stopping }: GatewayParts,
+  { handlers, bodyBytesMax, pathname, stopping }: GatewayDeps,
   request: IncomingMessage,
   response: ServerResponse,
 ): Promise<void> {
   let isStream = false
   try {
-    const method = methodAt(pathname, handlers)
+    const method = findGatewayMethod(pathname, handlers)
     if (request.method !== 'POST') throw new RpcError(Status.unimplemented, 'Method Not Allowed')
-    isStream = isStreamed(method)
+    isStream = isStreaming(method)
     const call = httpCall(method.path, request, response)
-    const answer = isStream
+    const respond = isStream
       ? (text: string) => sendLine(response, text, call.signal)
-      : (text: string) => sendWhole(response, { status: 200, text })
-    const exchanged = exchange({ method, call, body: bodyOf(request), bodyBytesMax, answer })
-    await (isStream ? Promise.race([exchanged, stopped(stopping, call.signal)]) : exchanged)
+      : (text: string) => sendJson(response, { status: 200, text })
+    const callResult = runGatewayCall({
+      method,
+      call,
+      body: bodyChunks(request),
+      bodyBytesMax,
+      respond,
+    })
+    await (isStream ? Promise.race([callResult, rejectOnStop(stopping, call.signal)]) : callResult)
     if (isStream) endStream(response)
   } catch (thrown) {
     // What the client still sends is not read, so nothing can follow it on this connection.
     if (!request.complete && !response.headersSent) response.setHeader('Connection', 'close')
     // A client that may ask for more would otherwise be listened to after its answer has ended.
     if (stopping.aborted) response.once('finish', () => request.destroy())
-    const failure = failureOf(thrown, { isStream })
+    const failure = toGatewayFailure(thrown, { isStream })
     if (isStream) endStream(response, failure)
-    else sendWhole(response, failure)
+    else sendJson(response, failure)
   }
 }
 
 /** The request must outlive an iteration that fails: it shares its socket with the answer. */
-const bodyOf = (request: IncomingMessage): AsyncIterable<Buffer> => ({
+const bodyChunks = (request: IncomingMessage): AsyncIterable<Buffer> => ({
   [Symbol.asyncIterator]: () => request.iterator({ destroyOnReturn: false }),
 })
 
@@ -61,7 +67,7 @@ function httpCall(path: string, request: IncomingMessage, response: ServerRespon
   response.once('close', () => {
     controller.abort(new RpcError(Status.canceled, 'context canceled'))
   })
-  const { address } = peerOf(request.socket)
+  const { address } = identifyPeer(request.socket)
   return { ...gatewayCall(path, request.headers.authorization, address), signal: controller.signal }
 }
 
@@ -71,13 +77,13 @@ export function gatewayCall(
   authorization: string | undefined,
   address: string,
 ): Omit<ServerCall, 'signal'> {
-  const token = authorization === undefined || authorization === '' ? {} : { authorization }
-  return { path, metadata: { 'grpcgateway-accept': '*/*', ...token }, peer: { address } }
+  const authMetadata = authorization === undefined || authorization === '' ? {} : { authorization }
+  return { path, metadata: { 'grpcgateway-accept': '*/*', ...authMetadata }, peer: { address } }
 }
 
 function startStream(response: ServerResponse, status: number): void {
   if (response.headersSent) return
-  response.setHeader('Content-Type', json)
+  response.setHeader('Content-Type', jsonContentType)
   response.writeHead(status)
 }
 
@@ -92,8 +98,8 @@ function endStream(response: ServerResponse, failure?: GatewayFailure): void {
   response.end(failure === undefined ? undefined : `${failure.text}\n`)
 }
 
-function sendWhole(response: ServerResponse, { status, text }: GatewayFailure): void {
-  response.setHeader('Content-Type', json)
+function sendJson(response: ServerResponse, { status, text }: GatewayFailure): void {
+  response.setHeader('Content-Type', jsonContentType)
   response.statusCode = status
   response.end(text)
 }

@@ -1,13 +1,13 @@
 // gateway-paths.ts: the path of each method at the JSON gateway, as etcd has them.
 
 /** Whether a path belongs to the gateway; older clients still use the name of its trial time. */
-export const isGatewayPath = (pathname: string): boolean => prefix.test(pathname)
+export const isGatewayPath = (pathname: string): boolean => gatewayPrefix.test(pathname)
 
 /** /v3/kv/range → /etcdserverpb.KV/Range; undefined for a path without a method. */
 export const rpcPath = (pathname: string): string | undefined =>
-  rpcPaths.get(pathname.replace(prefix, ''))
+  rpcPaths.get(pathname.replace(gatewayPrefix, ''))
 
-const prefix = /^\/v3(beta)?\//
+const gatewayPrefix = /^\/v3(beta)?\//
 
 /** Words of a service's paths after /v3/, and the methods that they stand for. */
 const services: Readonly<Record<string, Readonly<Record<string, string>>>> = {

@@ -9,20 +9,25 @@ import type { Duplex } from 'node:stream'
 import type { Clock } from '../../platform/clock.js'
 import type { Log } from '../../platform/log.js'
 import {
-  exchange,
-  failureOf,
+  findGatewayMethod,
   type GatewayMethod,
-  isStreamed,
-  methodAt,
-  stopped,
+  isStreaming,
+  rejectOnStop,
+  runGatewayCall,
+  toGatewayFailure,
 } from './gateway.js'
-import { type GatewayParts, gatewayCall } from './gateway-http.js'
-import { accept, refusalOf, refuse, type WebSocketConnection } from './websocket.js'
+import { type GatewayDeps, gatewayCall } from './gateway-http.js'
+import {
+  acceptHandshake,
+  handshakeRejection,
+  rejectHandshake,
+  type WebSocketConnection,
+} from './websocket.js'
 
 /** Why a connection is closed (RFC 6455, section 7.4.1). */
 const closeCode = { normal: 1000, goingAway: 1001 } as const
 
-interface WebSocketParts extends GatewayParts {
+interface WebSocketDeps extends GatewayDeps {
   /** Who is at the other end. */
   address: string
   /** Of an answer by plain HTTP. */
@@ -33,48 +38,48 @@ interface WebSocketParts extends GatewayParts {
 
 /** `head` is what came behind the request. */
 export async function serveWebSocket(
-  parts: WebSocketParts,
+  deps: WebSocketDeps,
   request: IncomingMessage,
   socket: Duplex,
   head: Buffer,
 ): Promise<void> {
-  const offered = request.headers['sec-websocket-protocol'] ?? ''
-  const protocol = offered.startsWith('Bearer') ? 'Bearer' : undefined
-  const { clock, log, bodyBytesMax: messageBytesMax, address } = parts
+  const offeredProtocols = request.headers['sec-websocket-protocol'] ?? ''
+  const protocol = offeredProtocols.startsWith('Bearer') ? 'Bearer' : undefined
+  const { clock, log, bodyBytesMax: messageBytesMax, address } = deps
   const onFailure = ({ message }: Error) =>
     log.debug('websocket failed', { peer: address, error: message })
-  const refusal = refusalOf(request, parts.headers)
-  if (refusal !== undefined) {
-    refuse(socket, refusal, { clock, onFailure })
+  const rejection = handshakeRejection(request, deps.headers)
+  if (rejection !== undefined) {
+    rejectHandshake(socket, rejection, { clock, onFailure })
     return
   }
   const options = { clock, messageBytesMax, protocol, onFailure }
-  const connection = await accept(request, socket, head, options)
-  await converse(parts, tokenOf(request), connection)
+  const connection = await acceptHandshake(request, socket, head, options)
+  await serveCall(deps, extractAuthorization(request), connection)
 }
 
-async function converse(
-  { handlers, bodyBytesMax, pathname, address, stopping }: WebSocketParts,
+async function serveCall(
+  { handlers, bodyBytesMax, pathname, address, stopping }: WebSocketDeps,
   token: string,
   connection: WebSocketConnection,
 ): Promise<void> {
   let method: GatewayMethod | undefined
   try {
-    method = methodAt(pathname, handlers)
+    method = findGatewayMethod(pathname, handlers)
     const { path } = method
-    const exchanged = exchange({
+    const callResult = runGatewayCall({
       method,
       call: { ...gatewayCall(path, token, address), signal: connection.signal },
-      body: lines(connection.messages),
+      body: withLineBreaks(connection.messages),
       bodyBytesMax,
-      answer: (text) => connection.send(text),
+      respond: (text) => connection.send(text),
     })
-    await Promise.race([exchanged, stopped(stopping, connection.signal)])
+    await Promise.race([callResult, rejectOnStop(stopping, connection.signal)])
   } catch (thrown) {
     if (connection.signal.aborted) return
-    const isStream = method !== undefined && isStreamed(method)
+    const isStream = method !== undefined && isStreaming(method)
     if (isStream || !stopping.aborted) {
-      await connection.send(failureOf(thrown, { isStream }).text)
+      await connection.send(toGatewayFailure(thrown, { isStream }).text)
     }
   }
   if (stopping.aborted) connection.close(closeCode.goingAway, 'server stops')
@@ -82,7 +87,9 @@ async function converse(
 }
 
 /** A line break ends each message, so that a word that is no object cannot wait for its end. */
-async function* lines(messages: AsyncIterator<Buffer, undefined>): AsyncGenerator<Buffer, void> {
+async function* withLineBreaks(
+  messages: AsyncIterator<Buffer, undefined>,
+): AsyncGenerator<Buffer, void> {
   for (;;) {
     const { value } = await messages.next()
     if (value === undefined) return
@@ -93,7 +100,7 @@ async function* lines(messages: AsyncIterator<Buffer, undefined>): AsyncGenerato
 const lineBreak = Buffer.from('\n')
 
 /** As the header Authorization would have it; empty for none. */
-export function tokenOf({ headers }: Pick<IncomingMessage, 'headers'>): string {
+export function extractAuthorization({ headers }: Pick<IncomingMessage, 'headers'>): string {
   const [, cookie] = /(?:^|;)\s*token=([^;]*)/.exec(headers.cookie ?? '') ?? []
   if (cookie !== undefined) return `Bearer ${cookie}`
   const [, token] = /Bearer,(.*)$/.exec(headers['sec-websocket-protocol'] ?? '') ?? []

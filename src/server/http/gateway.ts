@@ -9,13 +9,13 @@ import { type Json, parseJson } from '../../protocol/etcd/exact-json.js'
 import { methods } from '../../protocol/etcd/gen/schema.js'
 import {
   type Handler,
-  rpcErrorOf,
   type ServerCall,
   type ServerStream,
+  toRpcError,
 } from '../../protocol/grpc/server/server.js'
 import { RpcError, Status, type StatusCode } from '../../protocol/grpc/status.js'
 import { rpcPath } from './gateway-paths.js'
-import { decodeToJson, encodeJson } from './json.js'
+import { decodeToJson, encodeFromJson } from './json.js'
 
 export interface GatewayMethod {
   path: string
@@ -24,7 +24,10 @@ export interface GatewayMethod {
 }
 
 /** @throws RpcError notFound */
-export function methodAt(pathname: string, handlers: ReadonlyMap<string, Handler>): GatewayMethod {
+export function findGatewayMethod(
+  pathname: string,
+  handlers: ReadonlyMap<string, Handler>,
+): GatewayMethod {
   const path = rpcPath(pathname)
   const schema = path === undefined ? undefined : methods[path]
   const handler = path === undefined ? undefined : handlers.get(path)
@@ -34,7 +37,7 @@ export function methodAt(pathname: string, handlers: ReadonlyMap<string, Handler
   return { path, schema, handler }
 }
 
-export const isStreamed = ({ schema }: GatewayMethod): boolean => schema.kind !== 'unary'
+export const isStreaming = ({ schema }: GatewayMethod): boolean => schema.kind !== 'unary'
 
 /** What a client is told in the place of an answer. */
 export interface GatewayFailure {
@@ -43,70 +46,78 @@ export interface GatewayFailure {
   text: string
 }
 
-export function failureOf(thrown: unknown, { isStream }: { isStream: boolean }): GatewayFailure {
-  const { code, details } = rpcErrorOf(thrown)
+export function toGatewayFailure(
+  thrown: unknown,
+  { isStream }: { isStream: boolean },
+): GatewayFailure {
+  const { code, details } = toRpcError(thrown)
   const text = JSON.stringify({ code, message: details })
   return { status: httpStatuses[code] ?? 500, text: isStream ? `{"error":${text}}` : text }
 }
 
 /** Bytes become a third longer in base64, and names stand beside them. */
-const jsonGrowth = 2
+const jsonSizeFactor = 2
 
 /** The largest text that a request within the limits of gRPC can be. */
-export const textBytesMax = (receiveMaxBytes: number): number => receiveMaxBytes * jsonGrowth
+export const jsonBytesMax = (receiveMaxBytes: number): number => receiveMaxBytes * jsonSizeFactor
 
-interface Exchange {
+interface GatewayCallParams {
   method: GatewayMethod
   call: ServerCall
   /** Texts of the client, cut anywhere. */
   body: AsyncIterable<Buffer>
   bodyBytesMax: number
   /** Takes one object of the answer. */
-  answer(text: string): Promise<void> | void
+  respond(text: string): Promise<void> | void
 }
 
 /** Asks and answers until the handler is done. @throws what failureOf() reads */
-export async function exchange({ method, body, bodyBytesMax, ...ends }: Exchange): Promise<void> {
-  const values = jsonValues(body, bodyBytesMax)
-  const messageBytesMax = bodyBytesMax / jsonGrowth
-  const conversation = { method, values, messageBytesMax, ...ends }
-  await (isStreamed(method) ? answerStream : answerOnce)(conversation)
+export async function runGatewayCall({
+  method,
+  body,
+  bodyBytesMax,
+  ...callAndResponder
+}: GatewayCallParams): Promise<void> {
+  const values = parseJsonValues(body, bodyBytesMax)
+  const messageBytesMax = bodyBytesMax / jsonSizeFactor
+  const context = { method, values, messageBytesMax, ...callAndResponder }
+  await (isStreaming(method) ? runStream : runUnary)(context)
 }
 
 /** Rejects with the reason of `stopping`, unless the call is over before. */
-export function stopped(stopping: AbortSignal, over: AbortSignal): Promise<never> {
+export function rejectOnStop(stopping: AbortSignal, callEnded: AbortSignal): Promise<never> {
   return new Promise((_, reject) => {
     const stop = () => reject(stopping.reason)
     if (stopping.aborted) stop()
     stopping.addEventListener('abort', stop, { once: true })
-    over.addEventListener('abort', () => stopping.removeEventListener('abort', stop))
+    callEnded.addEventListener('abort', () => stopping.removeEventListener('abort', stop))
   })
 }
 
-interface Conversation extends Pick<Exchange, 'method' | 'call' | 'answer'> {
-  values: ReturnType<typeof jsonValues>
+interface CallContext extends Pick<GatewayCallParams, 'method' | 'call' | 'respond'> {
+  values: ReturnType<typeof parseJsonValues>
   /** Of a request, as gRPC would have it. */
   messageBytesMax: number
 }
 
-function encoded({ method, messageBytesMax }: Conversation, value: Json = new Map()): Buffer {
-  const message = Buffer.from(encodeJson(method.schema.request, value))
+function encodeRequest({ method, messageBytesMax }: CallContext, value: Json = new Map()): Buffer {
+  const message = Buffer.from(encodeFromJson(method.schema.request, value))
   if (message.length <= messageBytesMax) return message
   const sizes = `${message.length} vs. ${messageBytesMax}`
   throw new RpcError(Status.resourceExhausted, `grpc: received message larger than max (${sizes})`)
 }
 
-async function answerOnce(conversation: Conversation): Promise<void> {
-  const { method, call, values, answer } = conversation
+async function runUnary(context: CallContext): Promise<void> {
+  const { method, call, values, respond } = context
   const { path, schema, handler } = method
   const { value } = await values.next()
-  const request = encoded(conversation, value)
+  const request = encodeRequest(context, value)
   if (handler.kind !== 'unary') throw new Error(`${path} is not unary`)
-  await answer(decodeToJson(schema.response, await handler.handle(request, call)))
+  await respond(decodeToJson(schema.response, await handler.handle(request, call)))
 }
 
-async function answerStream(conversation: Conversation): Promise<void> {
-  const { call, method, answer } = conversation
+async function runStream(context: CallContext): Promise<void> {
+  const { call, method, respond } = context
   const { path, schema, handler } = method
   if (handler.kind !== 'stream') throw new Error(`${path} is no stream`)
   const stream: ServerStream = {
@@ -114,11 +125,11 @@ async function answerStream(conversation: Conversation): Promise<void> {
     metadata: call.metadata,
     signal: call.signal,
     peer: call.peer,
-    [Symbol.asyncIterator]: () => requests(conversation),
+    [Symbol.asyncIterator]: () => encodedRequests(context),
     async write(...messages) {
       for (const message of messages) {
         if (call.signal.aborted) throw new RpcError(Status.canceled, 'context canceled')
-        await answer(`{"result":${decodeToJson(schema.response, message)}}`)
+        await respond(`{"result":${decodeToJson(schema.response, message)}}`)
       }
     },
   }
@@ -126,14 +137,14 @@ async function answerStream(conversation: Conversation): Promise<void> {
 }
 
 /** A call with one request takes the first object, and an empty body for an empty one. */
-async function* requests(conversation: Conversation): AsyncGenerator<Buffer, void, void> {
-  const { method, values } = conversation
+async function* encodedRequests(context: CallContext): AsyncGenerator<Buffer, void, void> {
+  const { method, values } = context
   if (method.schema.kind === 'server_stream') {
     const { value } = await values.next()
-    yield encoded(conversation, value)
+    yield encodeRequest(context, value)
     return
   }
-  for await (const value of values) yield encoded(conversation, value)
+  for await (const value of values) yield encodeRequest(context, value)
 }
 
 const httpStatuses: Partial<Record<StatusCode, number>> = {
@@ -155,9 +166,9 @@ const httpStatuses: Partial<Record<StatusCode, number>> = {
 
 const quote = 0x22
 const backslash = 0x5c
-const openers: ReadonlySet<number> = new Set([0x7b, 0x5b])
-const spaces: ReadonlySet<number> = new Set([0x20, 0x09, 0x0a, 0x0d])
-const closers: ReadonlySet<number> = new Set([0x7d, 0x5d])
+const openingBrackets: ReadonlySet<number> = new Set([0x7b, 0x5b])
+const whitespace: ReadonlySet<number> = new Set([0x20, 0x09, 0x0a, 0x0d])
+const closingBrackets: ReadonlySet<number> = new Set([0x7d, 0x5d])
 
 /**
  * JSON values that follow one another, as a client posts them to a call that takes several:
@@ -165,48 +176,48 @@ const closers: ReadonlySet<number> = new Set([0x7d, 0x5d])
  * whole, so that a client may keep the request open.
  * @throws RpcError resourceExhausted for a value over `bytesMax`, invalidArgument for no JSON
  */
-async function* jsonValues(
+async function* parseJsonValues(
   body: AsyncIterable<Buffer>,
   bytesMax: number,
 ): AsyncGenerator<Json, undefined> {
-  let rest: Buffer = Buffer.alloc(0)
-  let at = 0
+  let buffer: Buffer = Buffer.alloc(0)
+  let offset = 0
   let depth = 0
-  let isString = false
-  for await (const piece of body) {
-    rest = Buffer.concat([rest, piece])
-    if (rest.length > bytesMax) throw tooLarge(rest.length, bytesMax)
-    for (; at < rest.length; at++) {
-      const byte = rest[at] ?? 0
-      if (isString) {
-        if (byte === backslash) at++
-        else if (byte === quote) isString = false
-      } else if (depth === 0 && spaces.has(byte)) {
+  let isInString = false
+  for await (const chunk of body) {
+    buffer = Buffer.concat([buffer, chunk])
+    if (buffer.length > bytesMax) throw tooLargeError(buffer.length, bytesMax)
+    for (; offset < buffer.length; offset++) {
+      const byte = buffer[offset] ?? 0
+      if (isInString) {
+        if (byte === backslash) offset++
+        else if (byte === quote) isInString = false
+      } else if (depth === 0 && whitespace.has(byte)) {
         // What stands before it is no object, but white space ends it.
-        if (at > 0) yield parsed(rest.subarray(0, at))
-        while (spaces.has(rest[at + 1] ?? 0)) at++
-        rest = rest.subarray(at + 1)
-        at = -1
-      } else if (byte === quote) isString = true
-      else if (openers.has(byte)) depth++
-      else if (closers.has(byte) && --depth <= 0) {
-        yield parsed(rest.subarray(0, at + 1))
-        rest = rest.subarray(at + 1)
-        at = -1
+        if (offset > 0) yield parseValue(buffer.subarray(0, offset))
+        while (whitespace.has(buffer[offset + 1] ?? 0)) offset++
+        buffer = buffer.subarray(offset + 1)
+        offset = -1
+      } else if (byte === quote) isInString = true
+      else if (openingBrackets.has(byte)) depth++
+      else if (closingBrackets.has(byte) && --depth <= 0) {
+        yield parseValue(buffer.subarray(0, offset + 1))
+        buffer = buffer.subarray(offset + 1)
+        offset = -1
         depth = 0
       }
     }
   }
-  if (/\S/.test(rest.toString())) yield parsed(rest)
+  if (/\S/.test(buffer.toString())) yield parseValue(buffer)
 }
 
-function parsed(bytes: Buffer): Json {
+function parseValue(bytes: Buffer): Json {
   const value = parseJson(bytes.toString())
   if (value !== undefined) return value
   throw new RpcError(Status.invalidArgument, 'the body is not JSON')
 }
 
-function tooLarge(bytes: number, bytesMax: number): RpcError {
-  const problem = `grpc: received message larger than max (${bytes} vs. ${bytesMax})`
-  return new RpcError(Status.resourceExhausted, problem)
+function tooLargeError(bytes: number, bytesMax: number): RpcError {
+  const message = `grpc: received message larger than max (${bytes} vs. ${bytesMax})`
+  return new RpcError(Status.resourceExhausted, message)
 }

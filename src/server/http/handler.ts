@@ -4,66 +4,66 @@ import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Duplex } from 'node:stream'
 import type { Clock } from '../../platform/clock.js'
 import { clusterVersion, etcdVersion } from '../../protocol/etcd/version.js'
-import { openFilesMax } from '../../protocol/grpc/server/connection-room.js'
-import { type Handler, peerOf } from '../../protocol/grpc/server/server.js'
-import { memberHex } from '../../storage/schema.js'
+import { readOpenFileLimit } from '../../protocol/grpc/server/connection-limiter.js'
+import { type Handler, identifyPeer } from '../../protocol/grpc/server/server.js'
+import { formatMemberHex } from '../../storage/schema.js'
 import { requestOverheadBytes } from '../config.js'
-import type { Metrics } from '../metrics/registry.js'
-import type { ServiceParts } from '../rpc/parts.js'
-import { type Admission, admission } from './access-control.js'
-import { textBytesMax } from './gateway.js'
+import type { MetricsRegistry } from '../metrics/registry.js'
+import type { ServiceDeps } from '../rpc/service-deps.js'
+import { type AccessDecision, checkAccess } from './access-control.js'
+import { jsonBytesMax } from './gateway.js'
 import { serveGateway } from './gateway-http.js'
 import { isGatewayPath } from './gateway-paths.js'
 import { serveWebSocket } from './gateway-websocket.js'
-import { healthReply, isProbePath, type NoteCheck, probeReply } from './health.js'
-import { json, type Reply, send, textError } from './reply.js'
+import { healthReply, isProbePath, probeReply, type RecordCheckResult } from './health.js'
+import { jsonContentType, type Reply, sendReply, textError } from './reply.js'
 import { isWebSocketUpgrade } from './websocket.js'
 
-export interface HttpParts {
-  service: ServiceParts
+export interface HttpDeps {
+  service: ServiceDeps
   /** The gRPC methods, for the gateway. */
   handlers: ReadonlyMap<string, Handler>
-  metrics: Metrics
+  metrics: MetricsRegistry
   /** Time of connections. */
   clock: Clock
   /** Aborts when the server stops, with what clients of streams are told then. */
   stopping: AbortSignal
-  noteCheck: NoteCheck
-  noteHealth(isGood: boolean): void
+  noteCheck: RecordCheckResult
+  noteHealth(isHealthy: boolean): void
 }
 
 /** What clients may ask. */
-export function handleHttp(parts: HttpParts, request: IncomingMessage, response: ServerResponse) {
-  guarded(parts, request, response, async (url) => {
-    const { refusal, headers } = admissionOf(parts.service, request, url)
+export function handleHttp(deps: HttpDeps, request: IncomingMessage, response: ServerResponse) {
+  withErrorHandling(deps, request, response, async (url) => {
+    const { rejection, headers } = checkRequestAccess(deps.service, request, url)
     for (const [name, value] of Object.entries(headers)) response.setHeader(name, value)
-    const { config } = parts.service
-    if (refusal !== undefined) send(response, refusal)
-    else if (request.method === 'OPTIONS') send(response, { status: 200, body: '' })
+    const { config } = deps.service
+    if (rejection !== undefined) sendReply(response, rejection)
+    else if (request.method === 'OPTIONS') sendReply(response, { status: 200, body: '' })
     else if (isGatewayPath(url.pathname) && config.enableGrpcGateway) {
-      const bodyBytesMax = textBytesMax(config.maxRequestBytes + requestOverheadBytes)
-      await serveGateway({ ...parts, bodyBytesMax, pathname: url.pathname }, request, response)
-    } else send(response, await reply(parts, url, request.method ?? 'GET'))
+      const bodyBytesMax = jsonBytesMax(config.maxRequestBytes + requestOverheadBytes)
+      await serveGateway({ ...deps, bodyBytesMax, pathname: url.pathname }, request, response)
+    } else sendReply(response, await buildReply(deps, url, request.method ?? 'GET'))
   })
 }
 
 /** Takes over what is to become a WebSocket of the gateway; all else is answered as it is asked. */
-export function takeUpgrade(
-  parts: HttpParts,
+export function tryHandleUpgrade(
+  deps: HttpDeps,
   request: IncomingMessage,
   socket: Duplex,
   head: Buffer,
 ): boolean {
-  const url = urlOf(request)
-  const { config, log } = parts.service
+  const url = parseRequestUrl(request)
+  const { config, log } = deps.service
   if (url === undefined || !config.enableGrpcGateway || !isGatewayPath(url.pathname)) return false
   if (!isWebSocketUpgrade(request) || request.method === 'OPTIONS') return false
-  const { refusal, headers } = admissionOf(parts.service, request, url)
-  if (refusal !== undefined) return false
-  const { address } = peerOf(request.socket)
-  const bodyBytesMax = textBytesMax(config.maxRequestBytes + requestOverheadBytes)
-  const gateway = { ...parts, log, address, headers, bodyBytesMax, pathname: url.pathname }
-  serveWebSocket(gateway, request, socket, head).catch((error: Error) => {
+  const { rejection, headers } = checkRequestAccess(deps.service, request, url)
+  if (rejection !== undefined) return false
+  const { address } = identifyPeer(request.socket)
+  const bodyBytesMax = jsonBytesMax(config.maxRequestBytes + requestOverheadBytes)
+  const gatewayDeps = { ...deps, log, address, headers, bodyBytesMax, pathname: url.pathname }
+  serveWebSocket(gatewayDeps, request, socket, head).catch((error: Error) => {
     log.warn('websocket failed', { path: url.pathname, error: error.message })
     socket.destroy()
   })
@@ -71,94 +71,97 @@ export function takeUpgrade(
 }
 
 /** Whatever goes wrong, the client hears of it. */
-function guarded(
-  { service }: HttpParts,
+function withErrorHandling(
+  { service }: HttpDeps,
   request: IncomingMessage,
   response: ServerResponse,
-  answer: (url: URL) => Promise<void>,
+  handle: (url: URL) => Promise<void>,
 ): void {
-  const url = urlOf(request)
+  const url = parseRequestUrl(request)
   if (url === undefined) {
-    send(response, textError(400, 'malformed request target'))
+    sendReply(response, textError(400, 'malformed request target'))
     return
   }
-  answer(url).catch((error: Error) => {
+  handle(url).catch((error: Error) => {
     service.log.warn('http request failed', { path: url.pathname, error: error.message })
     if (response.headersSent) response.destroy()
-    else send(response, textError(500, error.message))
+    else sendReply(response, textError(500, error.message))
   })
 }
 
 /** Undefined for a target that is none, as in `GET //`. */
-function urlOf({ url = '/' }: IncomingMessage): URL | undefined {
+function parseRequestUrl({ url = '/' }: IncomingMessage): URL | undefined {
   try {
-    return new URL(url, base)
+    return new URL(url, baseUrl)
   } catch {
     return undefined
   }
 }
 
 /** A target is a path as a rule; one that is a whole URL names the host, too. */
-const base = 'http://localhost'
+const baseUrl = 'http://localhost'
 
-function admissionOf(
-  { config, auth }: ServiceParts,
+function checkRequestAccess(
+  { config, auth }: ServiceDeps,
   { headers, socket, url = '/' }: IncomingMessage,
   { host, pathname }: URL,
-): Admission {
+): AccessDecision {
   const { cors, hostWhitelist, clientCertAuth, enableGrpcGateway } = config
   const isCommonNameUser = clientCertAuth && enableGrpcGateway && auth.isEnabled
-  const visit = {
+  const accessRequest = {
     host: /^[a-z]+:/i.test(url) ? host : (headers.host ?? String(headers[':authority'] ?? '')),
     origin: headers.origin ?? '',
     isTls: 'encrypted' in socket,
-    commonName: peerOf(socket).commonName ?? '',
+    commonName: identifyPeer(socket).commonName ?? '',
     isGateway: isGatewayPath(pathname),
   }
-  return admission({ cors, hostWhitelist, isCommonNameUser }, visit)
+  return checkAccess({ cors, hostWhitelist, isCommonNameUser }, accessRequest)
 }
 
 /** A port that knows nothing but how the member is; whoever may reach it may ask. */
 export function handleMetrics(
-  parts: HttpParts,
+  deps: HttpDeps,
   request: IncomingMessage,
   response: ServerResponse,
 ): void {
-  guarded(parts, request, response, async (url) => {
-    const found = isProbePath(url.pathname) || metricsPaths.has(url.pathname)
-    send(response, found ? await reply(parts, url, request.method ?? 'GET') : notFound)
+  withErrorHandling(deps, request, response, async (url) => {
+    const isKnownPath = isProbePath(url.pathname) || metricsPaths.has(url.pathname)
+    sendReply(
+      response,
+      isKnownPath ? await buildReply(deps, url, request.method ?? 'GET') : notFound,
+    )
   })
 }
 
 const metricsPaths: ReadonlySet<string> = new Set(['/metrics', '/health'])
 
-async function reply(parts: HttpParts, url: URL, method: string): Promise<Reply> {
-  const found = answerer(url.pathname)
-  if (found === undefined) return notFound
+async function buildReply(deps: HttpDeps, url: URL, method: string): Promise<Reply> {
+  const handler = findRoute(url.pathname)
+  if (handler === undefined) return notFound
   const isAnyMethod = url.pathname === '/metrics'
   if (method !== 'GET' && !isAnyMethod) return textError(405, 'Method Not Allowed')
-  return (await found(parts, url)) ?? notFound
+  return (await handler(deps, url)) ?? notFound
 }
 
 const notFound = textError(404, '404 page not found')
 
-type Answer = (parts: HttpParts, url: URL) => Promise<Reply | undefined> | Reply
+type RouteHandler = (deps: HttpDeps, url: URL) => Promise<Reply | undefined> | Reply
 
-function answerer(pathname: string): Answer | undefined {
+function findRoute(pathname: string): RouteHandler | undefined {
   if (isProbePath(pathname)) {
     return ({ service, noteCheck }, url) => probeReply(service, url, noteCheck)
   }
-  return Object.hasOwn(answers, pathname) ? answers[pathname] : undefined
+  return Object.hasOwn(routes, pathname) ? routes[pathname] : undefined
 }
 
-const answers: Readonly<Record<string, Answer>> = {
+const routes: Readonly<Record<string, RouteHandler>> = {
   '/health': async ({ service, noteHealth }, { searchParams }) => {
     const health = await healthReply(service, searchParams)
     noteHealth(health.status === 200)
     return health
   },
   '/version': ({ service }) => versionReply(service),
-  '/metrics': ({ metrics }) => ({ status: 200, type: metricsType, body: metrics.text() }),
+  '/metrics': ({ metrics }) => ({ status: 200, type: metricsContentType, body: metrics.text() }),
   '/debug/vars': ({ service }) => ({
     status: 200,
     type: 'application/json; charset=utf-8',
@@ -166,12 +169,12 @@ const answers: Readonly<Record<string, Answer>> = {
   }),
 }
 
-const metricsType = 'text/plain; version=0.0.4; charset=utf-8'
+const metricsContentType = 'text/plain; version=0.0.4; charset=utf-8'
 
-function versionReply({ membership }: ServiceParts): Reply {
+function versionReply({ membership }: ServiceDeps): Reply {
   const etcdcluster = membership.agreedVersion ?? clusterVersion
   const body = { etcdserver: etcdVersion, etcdcluster, storage: membership.storageVersion }
-  return { status: 200, type: json, body: JSON.stringify(body) }
+  return { status: 200, type: jsonContentType, body: JSON.stringify(body) }
 }
 
 const stateNames = {
@@ -189,26 +192,26 @@ interface ProgressJson {
 }
 
 /** The variables of /debug/vars: raft's own view of itself, for a person who looks. */
-function debugVars({ node, config }: ServiceParts): string {
+function debugVars({ node, config }: ServiceDeps): string {
   const { id, term, vote, commit, leader, role, leadTransferee, progress } = node.status()
   const followers = [...progress].map(([member, { match, next, state }]) => [
-    memberHex(member),
+    formatMemberHex(member),
     { match, next, state: String(state) } satisfies ProgressJson,
   ])
   const vars = {
     cmdline: ['tsctl', 'server', `--name=${config.name}`],
-    file_descriptor_limit: openFilesMax() ?? 0,
+    file_descriptor_limit: readOpenFileLimit() ?? 0,
     memstats: { Sys: process.memoryUsage().rss, HeapAlloc: process.memoryUsage().heapUsed },
     'raft.status': {
-      id: memberHex(id),
+      id: formatMemberHex(id),
       term,
-      vote: memberHex(vote),
+      vote: formatMemberHex(vote),
       commit,
-      lead: memberHex(leader),
+      lead: formatMemberHex(leader),
       raftState: stateNames[role],
       applied: node.applied,
       progress: Object.fromEntries(followers),
-      leadtransferee: memberHex(leadTransferee),
+      leadtransferee: formatMemberHex(leadTransferee),
     },
   }
   return `${JSON.stringify(vars, null, 1)}\n`

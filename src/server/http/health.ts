@@ -3,28 +3,29 @@
 // restart it if not) and /readyz (may it be given requests) are lists of named checks.
 import { AlarmType } from '../../protocol/etcd/gen/rpc.js'
 import { isMemoryFull } from '../quota.js'
-import type { ServiceParts } from '../rpc/parts.js'
-import { type Reply, text, textError } from './reply.js'
+import type { ServiceDeps } from '../rpc/service-deps.js'
+import { type Reply, textContentType, textError } from './reply.js'
 
-export async function healthReply(parts: ServiceParts, options: URLSearchParams): Promise<Reply> {
-  const reason = await sickness(parts, options)
-  if (reason === '') return { status: 200, type: text, body: '{"health":"true","reason":""}' }
+export async function healthReply(deps: ServiceDeps, query: URLSearchParams): Promise<Reply> {
+  const reason = await unhealthyReason(deps, query)
+  if (reason === '')
+    return { status: 200, type: textContentType, body: '{"health":"true","reason":""}' }
   return textError(503, `{"health":"false","reason":${JSON.stringify(reason)}}`)
 }
 
 /** Why the member is not healthy, in etcd's words where it has some; empty when it is. */
-async function sickness(parts: ServiceParts, options: URLSearchParams): Promise<string> {
-  const excluded = options.getAll('exclude')
-  const isFullExcluded = excluded.includes('NOSPACE')
-  if (parts.node.isDiskFull && !isFullExcluded) return 'DISK FULL'
-  if (isMemoryFull(parts) && !isFullExcluded) return 'MEMORY FULL'
+async function unhealthyReason(deps: ServiceDeps, query: URLSearchParams): Promise<string> {
+  const excluded = query.getAll('exclude')
+  const isNoSpaceExcluded = excluded.includes('NOSPACE')
+  if (deps.node.isDiskFull && !isNoSpaceExcluded) return 'DISK FULL'
+  if (isMemoryFull(deps) && !isNoSpaceExcluded) return 'MEMORY FULL'
   for (const name of ['NOSPACE', 'CORRUPT'] as const) {
-    if (parts.alarms.isActive(AlarmType[name]) && !excluded.includes(name)) return `ALARM ${name}`
+    if (deps.alarms.isActive(AlarmType[name]) && !excluded.includes(name)) return `ALARM ${name}`
   }
-  if (options.get('serializable') === 'true') return ''
-  if (parts.node.leader === 0n) return 'RAFT NO LEADER'
+  if (query.get('serializable') === 'true') return ''
+  if (deps.node.leader === 0n) return 'RAFT NO LEADER'
   try {
-    await parts.node.linearizable()
+    await deps.node.linearizable()
     return ''
   } catch (error) {
     return `RANGE ERROR:${(error as Error).message}`
@@ -32,7 +33,7 @@ async function sickness(parts: ServiceParts, options: URLSearchParams): Promise<
 }
 
 /** Throws why the check fails. */
-type Check = (parts: ServiceParts) => Promise<void> | void
+type Check = (deps: ServiceDeps) => Promise<void> | void
 
 const checks = {
   serializable_read: ({ store }) => void store.get(Buffer.from([0])),
@@ -55,35 +56,39 @@ const probes: Readonly<Record<string, readonly CheckName[]>> = {
 export const isProbePath = (pathname: string): boolean => /^\/(livez|readyz)(\/|$)/.test(pathname)
 
 /** What each check of a probe gave last, for the metrics. */
-export type NoteCheck = (check: { type: string; name: string; isGood: boolean }) => void
+export type RecordCheckResult = (check: { type: string; name: string; isGood: boolean }) => void
 
 /** Undefined when there is no such check. */
 export async function probeReply(
-  parts: ServiceParts,
+  deps: ServiceDeps,
   { pathname, searchParams }: URL,
-  note: NoteCheck,
+  recordResult: RecordCheckResult,
 ): Promise<Reply | undefined> {
-  const [, type = '', single] = pathname.split('/')
-  const all = probes[type] ?? []
+  const [, type = '', requestedCheck] = pathname.split('/')
+  const probeChecks = probes[type] ?? []
   const excluded = new Set(searchParams.getAll('exclude'))
-  const names = single ? all.filter((name) => name === single) : all
+  const names = requestedCheck ? probeChecks.filter((name) => name === requestedCheck) : probeChecks
   if (names.length === 0) return undefined
   const lines: string[] = []
   let isGood = true
-  for (const name of single ? names : names.filter((each) => !excluded.has(each))) {
-    const problem = await failure(checks[name], parts)
-    note({ type, name, isGood: problem === undefined })
-    isGood &&= problem === undefined
-    lines.push(problem === undefined ? `[+]${name} ok\n` : `[-]${name} failed: ${problem}\n`)
+  for (const name of requestedCheck
+    ? names
+    : names.filter((checkName) => !excluded.has(checkName))) {
+    const errorMessage = await runCheck(checks[name], deps)
+    recordResult({ type, name, isGood: errorMessage === undefined })
+    isGood &&= errorMessage === undefined
+    lines.push(
+      errorMessage === undefined ? `[+]${name} ok\n` : `[-]${name} failed: ${errorMessage}\n`,
+    )
   }
-  const shown = !isGood || searchParams.has('verbose') ? lines.join('') : ''
-  const body = isGood ? `${shown}ok\n` : shown
-  return { status: isGood ? 200 : 503, type: text, isNosniff: true, body }
+  const details = !isGood || searchParams.has('verbose') ? lines.join('') : ''
+  const body = isGood ? `${details}ok\n` : details
+  return { status: isGood ? 200 : 503, type: textContentType, isNosniff: true, body }
 }
 
-async function failure(check: Check, parts: ServiceParts): Promise<string | undefined> {
+async function runCheck(check: Check, deps: ServiceDeps): Promise<string | undefined> {
   try {
-    await check(parts)
+    await check(deps)
     return undefined
   } catch (error) {
     return (error as Error).message

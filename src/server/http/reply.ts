@@ -10,18 +10,21 @@ export interface Reply {
   isNosniff?: boolean
 }
 
-export const json = 'application/json'
-export const text = 'text/plain; charset=utf-8'
+export const jsonContentType = 'application/json'
+export const textContentType = 'text/plain; charset=utf-8'
 
 /** An error as Go's servers write it: a line, and no guessing at its type. */
 export const textError = (status: number, message: string): Reply => ({
   status,
   body: `${message}\n`,
-  type: text,
+  type: textContentType,
   isNosniff: true,
 })
 
-export function send(response: ServerResponse, { status, body, type, isNosniff }: Reply): void {
+export function sendReply(
+  response: ServerResponse,
+  { status, body, type, isNosniff }: Reply,
+): void {
   if (type !== undefined) response.setHeader('Content-Type', type)
   if (isNosniff === true) response.setHeader('X-Content-Type-Options', 'nosniff')
   if (status === 405) response.setHeader('Allow', 'GET')

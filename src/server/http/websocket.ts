@@ -16,21 +16,25 @@ export const isWebSocketUpgrade = ({ headers }: IncomingMessage): boolean =>
   hasToken(headers.upgrade, 'websocket') && hasToken(headers.connection, 'upgrade')
 
 const hasToken = (list: string | undefined, token: string): boolean =>
-  (list ?? '').split(',').some((each) => each.trim().toLowerCase() === token)
+  (list ?? '').split(',').some((item) => item.trim().toLowerCase() === token)
 
 /** What a client hears whose handshake is not one, as from etcd; undefined for a good one. */
-export function refusalOf(
+export function handshakeRejection(
   { method, headers }: Pick<IncomingMessage, 'method' | 'headers'>,
-  others: Readonly<Record<string, string>>,
+  extraHeaders: Readonly<Record<string, string>>,
 ): string | undefined {
-  if (method !== 'GET') return refusal(405, 'Method Not Allowed', others)
+  if (method !== 'GET') return formatRejection(405, 'Method Not Allowed', extraHeaders)
   // The key is 16 bytes in base64.
-  const isKey = /^[A-Za-z0-9+/]{22}==$/.test(headers['sec-websocket-key'] ?? '')
-  const isGood = headers['sec-websocket-version'] === '13' && isKey
-  return isGood ? undefined : refusal(400, 'Bad Request', others)
+  const isValidKey = /^[A-Za-z0-9+/]{22}==$/.test(headers['sec-websocket-key'] ?? '')
+  const isValid = headers['sec-websocket-version'] === '13' && isValidKey
+  return isValid ? undefined : formatRejection(400, 'Bad Request', extraHeaders)
 }
 
-function refusal(status: number, reason: string, headers: Readonly<Record<string, string>>) {
+function formatRejection(
+  status: number,
+  reason: string,
+  headers: Readonly<Record<string, string>>,
+) {
   const lines = [
     `HTTP/1.1 ${status} ${reason}`,
     ...Object.entries(headers).map(([name, value]) => `${name}: ${value}`),
@@ -56,20 +60,20 @@ interface WebSocketOptions {
  * Ends a connection with the answer to a bad handshake. Node has let go of it, so nobody else hears
  * its errors, which would end the process, or sees that its client stays.
  */
-export function refuse(
+export function rejectHandshake(
   socket: Duplex,
-  answer: string,
+  response: string,
   { clock, onFailure }: Pick<WebSocketOptions, 'clock' | 'onFailure'>,
 ): void {
   socket.on('error', onFailure)
   const timer = clock.after(closeGraceMs, () => socket.destroy())
   socket.once('close', () => timer.cancel())
-  socket.end(answer)
+  socket.end(response)
   socket.resume() // what the client still sends is dropped
 }
 
 /** Answers a good handshake. `head` is what came behind it. */
-export async function accept(
+export async function acceptHandshake(
   request: IncomingMessage,
   socket: Duplex,
   head: Buffer,
@@ -98,37 +102,37 @@ export class WebSocketConnection {
   readonly messages: MessageQueue
   readonly #webSocket: WebSocket
   readonly #clock: Clock
-  readonly #gone = new AbortController()
+  readonly #abort = new AbortController()
   #isReaderFull = false
   #isClosing = false
   /** Answers to pings that wait until the client reads: they must not pile up. */
-  #pongs = 0
-  #timer: Timer | undefined
+  #pendingPongs = 0
+  #closeTimer: Timer | undefined
 
   constructor(webSocket: WebSocket, { clock, onFailure }: WebSocketOptions) {
     this.#webSocket = webSocket
     this.#clock = clock
     this.messages = new MessageQueue({
-      pause: () => this.#pace({ isReaderFull: true }),
-      resume: () => this.#pace({ isReaderFull: false }),
-      leave: () => this.#pace({ isReaderFull: false }),
+      pause: () => this.#updateFlowControl({ isReaderFull: true }),
+      resume: () => this.#updateFlowControl({ isReaderFull: false }),
+      onReturn: () => this.#updateFlowControl({ isReaderFull: false }),
     })
     webSocket.binaryType = 'nodebuffer'
     webSocket.on('message', (data: Buffer) => this.messages.push(data))
-    webSocket.on('ping', (data) => this.#answerPing(data))
+    webSocket.on('ping', (data) => this.#sendPong(data))
     webSocket.on('error', (error) => {
       onFailure(error)
-      this.#limitWait()
+      this.#startCloseTimer()
     })
     webSocket.once('close', () => {
-      this.#timer?.cancel()
-      this.#leave()
+      this.#closeTimer?.cancel()
+      this.#markClosed()
     })
   }
 
   /** Aborted once the client cannot be reached, or was told goodbye. */
   get signal(): AbortSignal {
-    return this.#gone.signal
+    return this.#abort.signal
   }
 
   /** Resolves when there is room for more. After the end it does nothing. */
@@ -142,33 +146,33 @@ export class WebSocketConnection {
     if (this.#isClosing) return
     this.#isClosing = true
     this.#webSocket.close(code, reason)
-    this.#limitWait()
-    this.#leave()
-    this.#pace({ isReaderFull: false })
+    this.#startCloseTimer()
+    this.#markClosed()
+    this.#updateFlowControl({ isReaderFull: false })
   }
 
-  #answerPing(data: Buffer): void {
-    this.#pongs++
-    this.#pace({})
+  #sendPong(data: Buffer): void {
+    this.#pendingPongs++
+    this.#updateFlowControl({})
     this.#webSocket.pong(data, false, () => {
-      this.#pongs--
-      this.#pace({})
+      this.#pendingPongs--
+      this.#updateFlowControl({})
     })
   }
 
-  #limitWait(): void {
-    this.#timer ??= this.#clock.after(closeGraceMs, () => this.#webSocket.terminate())
+  #startCloseTimer(): void {
+    this.#closeTimer ??= this.#clock.after(closeGraceMs, () => this.#webSocket.terminate())
   }
 
-  #pace({ isReaderFull = this.#isReaderFull }: { isReaderFull?: boolean }): void {
+  #updateFlowControl({ isReaderFull = this.#isReaderFull }: { isReaderFull?: boolean }): void {
     this.#isReaderFull = isReaderFull
-    const mayRead = this.#isClosing || !(isReaderFull || this.#pongs > 0)
+    const mayRead = this.#isClosing || !(isReaderFull || this.#pendingPongs > 0)
     if (mayRead) this.#webSocket.resume()
     else this.#webSocket.pause()
   }
 
-  #leave(): void {
+  #markClosed(): void {
     this.messages.end()
-    this.#gone.abort(new RpcError(Status.canceled, 'context canceled'))
+    this.#abort.abort(new RpcError(Status.canceled, 'context canceled'))
   }
 }

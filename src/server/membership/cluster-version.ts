@@ -16,29 +16,29 @@ const checkIntervalMs = 4_000
 /** Taken for agreed while some members never answered: whoever speaks v3 may join. */
 export const undecidedVersion = '3.0.0'
 
-interface VersionMonitorParts {
+interface VersionMonitorDeps {
   clock: Clock
   log: Log
   isLeader(): boolean
   members(): readonly MemberRecord[]
   /** No newer one is agreed on. */
-  newest: string
-  agreed(): string | undefined
+  maxVersion: string
+  agreedVersion(): string | undefined
   /** Undefined: there never was one. */
   downgrade(): DowngradeRecord | undefined
   /** Undefined when the member does not answer; for this member its own. */
-  ask(member: MemberRecord): Promise<VersionJson | undefined>
+  fetchVersion(member: MemberRecord): Promise<VersionJson | undefined>
   propose(version: string): Promise<unknown>
 }
 
 export class VersionMonitor {
-  readonly #parts: VersionMonitorParts
+  readonly #deps: VersionMonitorDeps
   readonly #timer: Timer
-  #isAsking = false
+  #isChecking = false
 
-  constructor(parts: VersionMonitorParts) {
-    this.#parts = parts
-    this.#timer = parts.clock.every(checkIntervalMs, () => this.check())
+  constructor(deps: VersionMonitorDeps) {
+    this.#deps = deps
+    this.#timer = deps.clock.every(checkIntervalMs, () => this.check())
   }
 
   cancel(): void {
@@ -47,15 +47,15 @@ export class VersionMonitor {
 
   /** Looks now, unless a look is under way. */
   check(): void {
-    const { isLeader, log } = this.#parts
-    if (this.#isAsking || !isLeader() || this.#isSettled()) return
-    this.#isAsking = true
-    this.#decide()
+    const { isLeader, log } = this.#deps
+    if (this.#isChecking || !isLeader() || this.#isStableSingleMember()) return
+    this.#isChecking = true
+    this.#updateClusterVersion()
       .catch((error: Error) =>
         log.warn('failed to update cluster version', { error: error.message }),
       )
       .finally(() => {
-        this.#isAsking = false
+        this.#isChecking = false
       })
   }
 
@@ -64,23 +64,27 @@ export class VersionMonitor {
    * go up again: a downgrade that was cancelled, and a member that left before it ever answered.
    * Any other one is that of the etcd whose directory it has, and which may want it back.
    */
-  #isSettled(): boolean {
-    const { members, newest, agreed, downgrade } = this.#parts
+  #isStableSingleMember(): boolean {
+    const { members, maxVersion, agreedVersion, downgrade } = this.#deps
     if (members().length > 1 || downgrade()?.enabled === true) return false
-    const version = agreed()
+    const version = agreedVersion()
     if (version === undefined) return true
-    const isLeftBehind = downgrade() !== undefined || version === undecidedVersion
-    return !isLeftBehind || compareVersions(version, newest) >= 0
+    const isStale = downgrade() !== undefined || version === undecidedVersion
+    return !isStale || compareVersions(version, maxVersion) >= 0
   }
 
-  async #decide(): Promise<void> {
-    const { members, newest, ask, agreed, downgrade, propose, isLeader } = this.#parts
-    const answers = await Promise.all(members().map(ask))
-    const decided = smallest([newest, ...answers.map((answer) => answer?.etcdserver)])
+  async #updateClusterVersion(): Promise<void> {
+    const { members, maxVersion, fetchVersion, agreedVersion, downgrade, propose, isLeader } =
+      this.#deps
+    const responses = await Promise.all(members().map(fetchVersion))
+    const lowestMemberVersion = lowestMinorVersion([
+      maxVersion,
+      ...responses.map((response) => response?.etcdserver),
+    ])
     const isAlone = members().length < 2
-    const next = nextVersion({
-      agreed: agreed() ?? (isAlone ? newest : undefined),
-      smallest: decided,
+    const next = nextClusterVersion({
+      agreedVersion: agreedVersion() ?? (isAlone ? maxVersion : undefined),
+      lowestMemberVersion,
       downgrade: downgrade(),
     })
     if (next !== undefined && isLeader()) await propose(next)
@@ -88,37 +92,40 @@ export class VersionMonitor {
 }
 
 /** What the members should agree on next; undefined: on nothing else than now. */
-export function nextVersion({
-  agreed,
-  smallest: decided,
+export function nextClusterVersion({
+  agreedVersion,
+  lowestMemberVersion,
   downgrade,
 }: {
-  agreed: string | undefined
+  agreedVersion: string | undefined
   /** Of all members; undefined unless all are known. */
-  smallest: string | undefined
+  lowestMemberVersion: string | undefined
   downgrade: DowngradeRecord | undefined
 }): string | undefined {
-  if (agreed === undefined) return decided ?? undecidedVersion
-  if (decided === undefined) return undefined
+  if (agreedVersion === undefined) return lowestMemberVersion ?? undecidedVersion
+  if (lowestMemberVersion === undefined) return undefined
   if (downgrade?.enabled !== true) {
-    return compareVersions(agreed, decided) < 0 ? decided : undefined
+    return compareVersions(agreedVersion, lowestMemberVersion) < 0 ? lowestMemberVersion : undefined
   }
   // Once agreed on, it stays: a member of the older version is not one that could go down further.
   const { targetVersion: target } = downgrade
-  return target === oneMinorDown(agreed) && target === oneMinorDown(decided) ? target : undefined
+  return target === previousMinorVersion(agreedVersion) &&
+    target === previousMinorVersion(lowestMemberVersion)
+    ? target
+    : undefined
 }
 
 /** 3.7.1 → 3.6.0 */
-export function oneMinorDown(version: string): string {
+export function previousMinorVersion(version: string): string {
   const [major = 0, minor = 0] = version.split('.').map(Number)
   return `${major}.${minor - 1}.0`
 }
 
 /** Major and minor of the oldest, patch 0; undefined unless all are known. */
-function smallest(versions: readonly (string | undefined)[]): string | undefined {
-  const known = versions.filter((version) => version !== undefined)
-  if (known.length < versions.length) return undefined
-  const oldest = known.sort(compareVersions)[0]
+function lowestMinorVersion(versions: readonly (string | undefined)[]): string | undefined {
+  const knownVersions = versions.filter((version) => version !== undefined)
+  if (knownVersions.length < versions.length) return undefined
+  const oldest = knownVersions.sort(compareVersions)[0]
   return oldest?.replace(/^(\d+\.\d+)\..*$/, '$1.0')
 }
 

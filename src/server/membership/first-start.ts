@@ -11,27 +11,29 @@
 import type { Clock, Timer } from '../../platform/clock.js'
 import type { Log } from '../../platform/log.js'
 import type { Store } from '../../storage/mvcc/store.js'
-import { type MemberRecord, memberHex } from '../../storage/schema.js'
+import { formatMemberHex, type MemberRecord } from '../../storage/schema.js'
 import { ConfigError } from '../config.js'
 import type { MemoryStorage } from '../raft/storage.js'
 import type { Membership } from './membership.js'
 
 /** The members as this one of the others knows them. @throws when it does not answer */
-export type AskMembers = (other: MemberRecord) => Promise<readonly MemberRecord[]>
+export type FetchMembers = (peer: MemberRecord) => Promise<readonly MemberRecord[]>
 
 /** The id under which the others have seen it at work; undefined: too few have answered to tell. */
-export type Past = 'none' | { id: bigint } | undefined
+export type PriorRun = 'none' | { id: bigint } | undefined
 
 /** Asks all at once and waits for all: the only one who knows may be the last to answer. */
-export async function pastOf(
-  own: MemberRecord,
+export async function findPriorRun(
+  localMember: MemberRecord,
   members: readonly MemberRecord[],
-  ask: AskMembers,
-): Promise<Past> {
-  const others = members.filter(({ id }) => id !== own.id)
-  const asked = await Promise.allSettled(others.map(ask))
-  const lists = asked.flatMap((answer) => (answer.status === 'fulfilled' ? [answer.value] : []))
-  return judged(own, members.length, lists)
+  fetchMembers: FetchMembers,
+): Promise<PriorRun> {
+  const peers = members.filter(({ id }) => id !== localMember.id)
+  const results = await Promise.allSettled(peers.map(fetchMembers))
+  const memberLists = results.flatMap((result) =>
+    result.status === 'fulfilled' ? [result.value] : [],
+  )
+  return inferPriorRun(localMember, members.length, memberLists)
 }
 
 /**
@@ -40,27 +42,27 @@ export async function pastOf(
  * started, those who answer may have lost their disks, too: so it takes a majority to say that the
  * cluster is new.
  */
-export function judged(
-  own: Pick<MemberRecord, 'id' | 'peerUrls'>,
+export function inferPriorRun(
+  localMember: Pick<MemberRecord, 'id' | 'peerUrls'>,
   memberCount: number,
-  lists: readonly (readonly MemberRecord[])[],
-): Past {
-  const isOwn = ({ id, peerUrls }: MemberRecord) =>
-    id === own.id || peerUrls.some((url) => own.peerUrls.includes(url))
-  const atWork = lists.filter((list) => list.some(hasStarted))
-  const found = atWork.map((list) => list.find(isOwn))
-  const lost = found.find((member) => member !== undefined && hasStarted(member))
-  if (lost !== undefined) return { id: lost.id }
-  const isNewCluster = 2 * (lists.length + 1) > memberCount
-  const isNew = atWork.length > 0 ? !found.includes(undefined) : isNewCluster
+  memberLists: readonly (readonly MemberRecord[])[],
+): PriorRun {
+  const isLocalMember = ({ id, peerUrls }: MemberRecord) =>
+    id === localMember.id || peerUrls.some((url) => localMember.peerUrls.includes(url))
+  const runningClusterLists = memberLists.filter((list) => list.some(hasStarted))
+  const localRecords = runningClusterLists.map((list) => list.find(isLocalMember))
+  const startedRecord = localRecords.find((member) => member !== undefined && hasStarted(member))
+  if (startedRecord !== undefined) return { id: startedRecord.id }
+  const isNewCluster = 2 * (memberLists.length + 1) > memberCount
+  const isNew = runningClusterLists.length > 0 ? !localRecords.includes(undefined) : isNewCluster
   return isNew ? 'none' : undefined
 }
 
 /** Its log tells who the members of a new cluster are, and of no election. */
-export const hasNoPast = ({ log, state }: Pasts): boolean =>
+export const hasNeverRun = ({ log, state }: RecoveredHistory): boolean =>
   log.initialState().hardState.term === 1 && state.store.revision === 1
 
-interface Pasts {
+interface RecoveredHistory {
   log: Pick<MemoryStorage, 'initialState'>
   state: { store: Pick<Store, 'revision'> }
 }
@@ -68,70 +70,74 @@ interface Pasts {
 const hasStarted = ({ clientUrls }: MemberRecord): boolean => clientUrls.length > 0
 
 /** Begins with etcd's words. */
-export function pastLost(id: bigint): ConfigError {
+export function alreadyBootstrappedError(id: bigint): ConfigError {
   return new ConfigError(
-    `member ${memberHex(id)} has already been bootstrapped, and its data are gone; remove it ` +
+    `member ${formatMemberHex(id)} has already been bootstrapped, and its data are gone; remove it ` +
       'from the cluster, add it again, and start it on an empty directory with ' +
       '--initial-cluster-state=existing',
   )
 }
 
-interface FirstStartParts {
+interface FirstStartDeps {
   memberId: bigint
   membership: Membership
-  askMembers: AskMembers
+  fetchMembers: FetchMembers
   clock: Pick<Clock, 'after'>
   log: Log
   /** Pause before the others are asked again. */
   retryMs: number
   /** The same when they know of no past: an etcd that has just started may not know yet. */
-  settleMs: number
+  confirmDelayMs: number
   /** It is new, and may take part. */
   onNew(): void
-  onLost(error: ConfigError): void
+  onDataLost(error: ConfigError): void
 }
 
 /** Asks until it is known. */
-export class FirstStart {
-  readonly #parts: FirstStartParts
+export class FirstStartCheck {
+  readonly #deps: FirstStartDeps
   /** Whether somebody has said so. */
   isNew = false
-  #isAsking = false
-  #isOver = false
+  #isQuerying = false
+  #isDone = false
   #seemsNew = false
   #timer: Timer | undefined
 
-  constructor(parts: FirstStartParts) {
-    this.#parts = parts
+  constructor(deps: FirstStartDeps) {
+    this.#deps = deps
   }
 
   /** To be called when the log may have told who the members are. */
   attempt(): void {
-    if (this.#isAsking || this.#isOver || this.#parts.membership.size === 0) return
-    this.#isAsking = true
-    void this.#ask()
+    if (this.#isQuerying || this.#isDone || this.#deps.membership.size === 0) return
+    this.#isQuerying = true
+    void this.#queryPeers()
   }
 
   cancel(): void {
-    this.#isOver = true
+    this.#isDone = true
     this.#timer?.cancel()
   }
 
-  async #ask(): Promise<void> {
-    const { memberId, membership, askMembers, clock, log, onNew, onLost } = this.#parts
-    const own = membership.member(memberId)
-    const past = own && (await pastOf(own, membership.list(), askMembers))
-    if (this.#isOver) return
-    const isSure = this.#seemsNew || membership.size === 1 // alone, it has nobody to ask again
-    if (past === undefined || (past === 'none' && !isSure)) {
+  async #queryPeers(): Promise<void> {
+    const { memberId, membership, fetchMembers, clock, log, onNew, onDataLost } = this.#deps
+    const localMember = membership.member(memberId)
+    const priorRun =
+      localMember && (await findPriorRun(localMember, membership.list(), fetchMembers))
+    if (this.#isDone) return
+    const isConfirmed = this.#seemsNew || membership.size === 1 // alone, it has nobody to ask again
+    if (priorRun === undefined || (priorRun === 'none' && !isConfirmed)) {
       log.debug('waiting for another member to say that this one is new')
-      this.#seemsNew = past === 'none'
-      const { retryMs, settleMs } = this.#parts
-      this.#timer = clock.after(this.#seemsNew ? settleMs : retryMs, () => void this.#ask())
+      this.#seemsNew = priorRun === 'none'
+      const { retryMs, confirmDelayMs } = this.#deps
+      this.#timer = clock.after(
+        this.#seemsNew ? confirmDelayMs : retryMs,
+        () => void this.#queryPeers(),
+      )
       return
     }
-    this.#isOver = true
-    if (past !== 'none') return onLost(pastLost(past.id))
+    this.#isDone = true
+    if (priorRun !== 'none') return onDataLost(alreadyBootstrappedError(priorRun.id))
     this.isNew = true
     onNew()
   }

@@ -3,22 +3,27 @@
 // takes its id and the cluster's from there. Nobody may know it from an earlier life, in any case.
 import { clusterVersion } from '../../protocol/etcd/version.js'
 import type { MemberRecord } from '../../storage/schema.js'
-import { ConfigError, firstMembers, type ServerConfig } from '../config.js'
-import { type AskOptions, askVersion, getMembers, isDowngradeEnabled } from '../peer/client.js'
+import { ConfigError, initialClusterMembers, type ServerConfig } from '../config.js'
+import {
+  getFirstVersion,
+  getMembers,
+  isDowngradeEnabled,
+  type PeerRequestOptions,
+} from '../peer/client.js'
 import type { PeerTlsSource } from '../peer/peer-url.js'
 import type { VersionJson } from '../peer/transport.js'
 import { compareVersions } from './cluster-version.js'
-import { pastLost, pastOf } from './first-start.js'
+import { alreadyBootstrappedError, findPriorRun } from './first-start.js'
 
 /** How long one member may take to answer. */
-const askTimeoutMs = 10_000
+const peerRequestTimeoutMs = 10_000
 /** The same when the start does not depend on it, as in etcd. */
-const askPastTimeoutMs = 1_000
+const priorRunTimeoutMs = 1_000
 /** The oldest cluster that a member of this version can serve in. */
 const oldestClusterVersion = '3.0.0'
 
 /** A member that others have been told of, and the cluster they told it to join. */
-export interface Joined {
+export interface JoinResult {
   memberId: bigint
   clusterId: bigint
   members: readonly MemberRecord[]
@@ -28,48 +33,50 @@ export interface Joined {
 export async function joinCluster(
   config: ServerConfig,
   tls: PeerTlsSource | undefined,
-): Promise<Joined | undefined> {
-  const options = { timeoutMs: askTimeoutMs, ...(tls === undefined ? {} : { tls }) }
-  const local = firstMembers(config)
+): Promise<JoinResult | undefined> {
+  const options = { timeoutMs: peerRequestTimeoutMs, ...(tls === undefined ? {} : { tls }) }
+  const configuredMembers = initialClusterMembers(config)
   if (config.initialClusterState === 'new') {
-    const own = local.find(({ name }) => name === config.name)
-    if (own !== undefined) await refuseLost(own, local, options)
+    const localMember = configuredMembers.find(({ name }) => name === config.name)
+    if (localMember !== undefined) await rejectIfRanBefore(localMember, configuredMembers, options)
     return undefined
   }
-  const others = local.filter(({ name }) => name !== config.name)
-  const urls = others.flatMap(({ peerUrls }) => peerUrls).sort()
+  const peers = configuredMembers.filter(({ name }) => name !== config.name)
+  const urls = peers.flatMap(({ peerUrls }) => peerUrls).sort()
   if (urls.length === 0) {
     throw new ConfigError('cannot fetch cluster info from peer urls: no other member is named')
   }
-  const { clusterId, members } = await ask(urls, options)
-  const own = matched(local, members, config.name)
-  await refuseLost(own, members, options)
+  const { clusterId, members } = await fetchClusterInfo(urls, options)
+  const localMember = matchLocalMember(configuredMembers, members, config.name)
+  await rejectIfRanBefore(localMember, members, options)
   await checkVersions(
-    members.filter(({ id }) => id !== own.id),
+    members.filter(({ id }) => id !== localMember.id),
     options,
   )
-  return { memberId: own.id, clusterId, members }
+  return { memberId: localMember.id, clusterId, members }
 }
 
-async function refuseLost(
-  own: MemberRecord,
+async function rejectIfRanBefore(
+  localMember: MemberRecord,
   members: readonly MemberRecord[],
-  options: AskOptions,
+  options: PeerRequestOptions,
 ): Promise<void> {
-  const timed = { ...options, timeoutMs: askPastTimeoutMs }
-  const past = await pastOf(own, members, ({ peerUrls }) => askMembers(peerUrls, timed))
-  if (typeof past === 'object') throw pastLost(past.id)
+  const requestOptions = { ...options, timeoutMs: priorRunTimeoutMs }
+  const priorRun = await findPriorRun(localMember, members, ({ peerUrls }) =>
+    fetchPeerMembers(peerUrls, requestOptions),
+  )
+  if (typeof priorRun === 'object') throw alreadyBootstrappedError(priorRun.id)
 }
 
 /** As this member knows them. @throws when it does not answer */
-export async function askMembers(
+export async function fetchPeerMembers(
   peerUrls: readonly string[],
-  options: Partial<AskOptions>,
+  options: Partial<PeerRequestOptions>,
 ): Promise<readonly MemberRecord[]> {
-  return (await getMembers(peerUrls, { timeoutMs: askPastTimeoutMs, ...options })).members
+  return (await getMembers(peerUrls, { timeoutMs: priorRunTimeoutMs, ...options })).members
 }
 
-async function ask(urls: readonly string[], options: AskOptions) {
+async function fetchClusterInfo(urls: readonly string[], options: PeerRequestOptions) {
   try {
     return await getMembers(urls, options)
   } catch (error) {
@@ -80,49 +87,60 @@ async function ask(urls: readonly string[], options: AskOptions) {
 }
 
 /** Every member of the list must be one of ours, by its URLs; the one with our name is us. */
-function matched(local: readonly MemberRecord[], remote: readonly MemberRecord[], name: string) {
-  if (local.length !== remote.length) {
+function matchLocalMember(
+  configuredMembers: readonly MemberRecord[],
+  remoteMembers: readonly MemberRecord[],
+  name: string,
+) {
+  if (configuredMembers.length !== remoteMembers.length) {
     throw new ConfigError('error validating peerURLs: member count is unequal')
   }
-  let own: MemberRecord | undefined
-  for (const member of remote) {
+  let localMember: MemberRecord | undefined
+  for (const member of remoteMembers) {
     const urls = [...member.peerUrls].sort().join(',')
-    const known = local.find(({ peerUrls }) => [...peerUrls].sort().join(',') === urls)
-    if (known === undefined) {
+    const configuredMember = configuredMembers.find(
+      ({ peerUrls }) => [...peerUrls].sort().join(',') === urls,
+    )
+    if (configuredMember === undefined) {
       throw new ConfigError(
         `error validating peerURLs: unmatched member while checking PeerURLs: ${urls}`,
       )
     }
-    if (known.name === name) own = member
+    if (configuredMember.name === name) localMember = member
   }
-  if (own === undefined) throw new ConfigError(`the cluster does not know a member ${name}`)
-  return own
+  if (localMember === undefined) throw new ConfigError(`the cluster does not know a member ${name}`)
+  return localMember
 }
 
 /**
  * At least one must answer, and nobody's cluster may be newer than we are. One that is being
  * downgraded takes only members of the version that it goes down to.
  */
-async function checkVersions(others: readonly MemberRecord[], options: AskOptions): Promise<void> {
-  const [answers, isDowngrading] = await Promise.all([
-    Promise.all(others.map(({ peerUrls }) => askVersion(peerUrls, askTimeoutMs, options))),
+async function checkVersions(
+  peers: readonly MemberRecord[],
+  options: PeerRequestOptions,
+): Promise<void> {
+  const [responses, isDowngrading] = await Promise.all([
+    Promise.all(
+      peers.map(({ peerUrls }) => getFirstVersion(peerUrls, peerRequestTimeoutMs, options)),
+    ),
     isDowngradeEnabled(
-      others.flatMap(({ peerUrls }) => peerUrls),
+      peers.flatMap(({ peerUrls }) => peerUrls),
       options,
     ),
   ])
-  const known = answers.filter((answer) => answer !== undefined)
-  const oldest = isDowngrading ? nextMinor(clusterVersion) : oldestClusterVersion
-  const newest = isDowngrading ? oldest : clusterVersion
-  const fits = ({ etcdcluster: version }: VersionJson) =>
+  const peerVersions = responses.filter((response) => response !== undefined)
+  const minVersion = isDowngrading ? nextMinorVersion(clusterVersion) : oldestClusterVersion
+  const maxVersion = isDowngrading ? minVersion : clusterVersion
+  const isCompatible = ({ etcdcluster: version }: VersionJson) =>
     version === 'not_decided' ||
-    (compareVersions(version, oldest) >= 0 && compareVersions(version, newest) <= 0)
-  if (known.length === 0 || !known.every(fits)) {
+    (compareVersions(version, minVersion) >= 0 && compareVersions(version, maxVersion) <= 0)
+  if (peerVersions.length === 0 || !peerVersions.every(isCompatible)) {
     throw new ConfigError('incompatible with current running cluster')
   }
 }
 
-function nextMinor(version: string): string {
+function nextMinorVersion(version: string): string {
   const [major, minor] = version.split('.')
   return `${major}.${Number(minor) + 1}.0`
 }

@@ -9,8 +9,8 @@ import { clusterVersion } from '../../protocol/etcd/version.js'
 import {
   type DowngradeRecord,
   decodeMember,
+  formatMemberHex,
   type MemberRecord,
-  memberHex,
 } from '../../storage/schema.js'
 import { compareVersions } from './cluster-version.js'
 
@@ -113,45 +113,45 @@ export class Membership {
   check(change: ConfChange): void {
     const id = change.node_id
     if (this.#removed.has(id)) throw new EtcdError('memberNotFound')
-    const known = this.#members.get(id)
-    const described = changedMember(change)
+    const existingMember = this.#members.get(id)
+    const memberInChange = decodeChangedMember(change)
     switch (change.type) {
       case ConfChangeType.ConfChangeAddNode:
       case ConfChangeType.ConfChangeAddLearnerNode:
-        if (described?.promote) {
-          if (known === undefined) throw new EtcdError('memberNotFound')
-          if (!known.isLearner) throw new EtcdError('memberNotLearner')
+        if (memberInChange?.promote) {
+          if (existingMember === undefined) throw new EtcdError('memberNotFound')
+          if (!existingMember.isLearner) throw new EtcdError('memberNotLearner')
           return
         }
-        if (known !== undefined) throw new EtcdError('memberExists')
-        this.#checkUrls(id, described?.peerUrls ?? [])
-        if (described?.isLearner && this.learnerCount >= this.learnersMax) {
+        if (existingMember !== undefined) throw new EtcdError('memberExists')
+        this.#checkUrls(id, memberInChange?.peerUrls ?? [])
+        if (memberInChange?.isLearner && this.learnerCount >= this.learnersMax) {
           throw new EtcdError('tooManyLearners')
         }
         return
       case ConfChangeType.ConfChangeRemoveNode:
-        if (known === undefined) throw new EtcdError('memberNotFound')
+        if (existingMember === undefined) throw new EtcdError('memberNotFound')
         return
       case ConfChangeType.ConfChangeUpdateNode:
-        if (known === undefined) throw new EtcdError('memberNotFound')
-        this.#checkUrls(id, described?.peerUrls ?? [])
+        if (existingMember === undefined) throw new EtcdError('memberNotFound')
+        this.#checkUrls(id, memberInChange?.peerUrls ?? [])
     }
   }
 
   /** Takes a checked change into effect. */
   apply(change: ConfChange): void {
     const id = change.node_id
-    const known = this.#members.get(id)
-    const described = changedMember(change)
+    const existingMember = this.#members.get(id)
+    const memberInChange = decodeChangedMember(change)
     if (change.type === ConfChangeType.ConfChangeRemoveNode) {
       this.#members.delete(id)
       this.#removed.add(id)
-    } else if (known !== undefined && described?.promote) {
-      this.#members.set(id, { ...known, isLearner: false })
-    } else if (known !== undefined && described !== undefined) {
-      this.#members.set(id, { ...known, peerUrls: described.peerUrls })
-    } else if (described !== undefined) {
-      const { promote: _, ...member } = described
+    } else if (existingMember !== undefined && memberInChange?.promote) {
+      this.#members.set(id, { ...existingMember, isLearner: false })
+    } else if (existingMember !== undefined && memberInChange !== undefined) {
+      this.#members.set(id, { ...existingMember, peerUrls: memberInChange.peerUrls })
+    } else if (memberInChange !== undefined) {
+      const { promote: _, ...member } = memberInChange
       this.#members.set(id, member)
     }
   }
@@ -166,7 +166,9 @@ export class Membership {
 }
 
 /** The member that a change describes. Its id must be the change's: a mismatch is corruption. */
-function changedMember(change: ConfChange): (MemberRecord & { promote: boolean }) | undefined {
+function decodeChangedMember(
+  change: ConfChange,
+): (MemberRecord & { promote: boolean }) | undefined {
   if (change.context === undefined || change.context.length === 0) return undefined
   const member = decodeMember(change.context.toString('utf8'))
   if (member === undefined || member.id !== change.node_id) {
@@ -176,18 +178,21 @@ function changedMember(change: ConfChange): (MemberRecord & { promote: boolean }
 }
 
 /** The log line for a change that took effect at this member, in the words of etcd. */
-export function changeNews(
+export function confChangeLogLine(
   change: ConfChange,
-  at: { clusterId: bigint; memberId: bigint },
+  localIds: { clusterId: bigint; memberId: bigint },
 ): { msg: string; fields: LogFields } {
-  const { msg, fields } = newsOf(change)
-  const ids = { 'cluster-id': memberHex(at.clusterId), 'local-member-id': memberHex(at.memberId) }
+  const { msg, fields } = describeConfChange(change)
+  const ids = {
+    'cluster-id': formatMemberHex(localIds.clusterId),
+    'local-member-id': formatMemberHex(localIds.memberId),
+  }
   return { msg, fields: { ...ids, ...fields } }
 }
 
-function newsOf(change: ConfChange): { msg: string; fields: LogFields } {
-  const id = memberHex(change.node_id)
-  const { peerUrls = [], isLearner = false, promote = false } = changedMember(change) ?? {}
+function describeConfChange(change: ConfChange): { msg: string; fields: LogFields } {
+  const id = formatMemberHex(change.node_id)
+  const { peerUrls = [], isLearner = false, promote = false } = decodeChangedMember(change) ?? {}
   if (change.type === ConfChangeType.ConfChangeRemoveNode) {
     return { msg: 'removed member', fields: { 'removed-remote-peer-id': id } }
   }

@@ -6,29 +6,29 @@
 
 import type { Clock } from '../../platform/clock.js'
 import type { Log } from '../../platform/log.js'
-import { millisecondsText } from '../../protocol/etcd/duration.js'
-import { jsonString } from '../../protocol/etcd/exact-json.js'
+import { formatMilliseconds } from '../../protocol/etcd/duration.js'
+import { encodeJsonString } from '../../protocol/etcd/exact-json.js'
 import {
   ClusterMemberAttrSetRequest,
   ClusterVersionSetRequest,
 } from '../../protocol/etcd/gen/membership.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { clusterVersion, etcdVersion } from '../../protocol/etcd/version.js'
-import { type MemberRecord, memberHex } from '../../storage/schema.js'
-import { versionPath } from '../../storage/v2-request.js'
+import { formatMemberHex, type MemberRecord } from '../../storage/schema.js'
+import { clusterVersionPath } from '../../storage/v2-request.js'
 import type { Node } from '../node.js'
-import { type AskOptions, askVersion } from '../peer/client.js'
+import { getFirstVersion, type PeerRequestOptions } from '../peer/client.js'
 import { type Proposer, requestField } from '../proposer.js'
 import { compareVersions, undecidedVersion, VersionMonitor } from './cluster-version.js'
 import type { Membership } from './membership.js'
 
-interface PublicationParts {
+interface PublicationDeps {
   memberId: bigint
   name: string
   membership: Membership
   proposer: Pick<Proposer, 'propose' | 'proposeV2'>
   /** Versions of the other members, as far as they answer. */
-  askVersions(): Promise<readonly (string | undefined)[]>
+  fetchVersions(): Promise<readonly (string | undefined)[]>
   clock: Pick<Clock, 'after'>
   log: Log
   retryMs: number
@@ -38,14 +38,14 @@ interface PublicationParts {
 export class Publication {
   /** Resolves when the member is ready. */
   readonly ready: Promise<void>
-  readonly #parts: PublicationParts
+  readonly #deps: PublicationDeps
   isReady = false
   /** The others know, or are being told. */
-  #isTold = false
+  #isPublishStarted = false
   #becomeReady: () => void = () => {}
 
-  constructor(parts: PublicationParts) {
-    this.#parts = parts
+  constructor(deps: PublicationDeps) {
+    this.#deps = deps
     this.ready = new Promise((resolve) => {
       this.#becomeReady = () => {
         this.isReady = true
@@ -56,43 +56,43 @@ export class Publication {
 
   /** To be called when this member knows its leader; does nothing while there is nothing to do. */
   attempt(clientUrls: readonly string[]): void {
-    const { memberId: id, name, membership } = this.#parts
+    const { memberId: id, name, membership } = this.#deps
     if (membership.size === 1) {
       if (this.isReady || membership.member(id) === undefined) return
       membership.publish(id, { name, clientUrls })
-      this.#onHeard(clientUrls)
+      this.#onPublished(clientUrls)
       return
     }
     // Others must agree first on the form that it has in the log.
     const { agreedVersion } = membership
-    if (this.#isTold || agreedVersion === undefined) return
-    this.#isTold = true
+    if (this.#isPublishStarted || agreedVersion === undefined) return
+    this.#isPublishStarted = true
     void this.#publish(clientUrls, agreedVersion)
   }
 
-  #onHeard(clientUrls: readonly string[]): void {
-    const { memberId, name, membership, log, requestTimeoutMs } = this.#parts
+  #onPublished(clientUrls: readonly string[]): void {
+    const { memberId, name, membership, log, requestTimeoutMs } = this.#deps
     log.info('published local member to cluster through raft', {
-      'local-member-id': memberHex(memberId),
+      'local-member-id': formatMemberHex(memberId),
       'local-member-attributes': `{Name:${name} ClientURLs:[${clientUrls.join(' ')}]}`,
-      'cluster-id': memberHex(membership.clusterId),
-      'publish-timeout': millisecondsText(requestTimeoutMs),
+      'cluster-id': formatMemberHex(membership.clusterId),
+      'publish-timeout': formatMilliseconds(requestTimeoutMs),
     })
     this.#becomeReady()
   }
 
   async #publish(clientUrls: readonly string[], agreedVersion: string): Promise<void> {
-    const { memberId: id, name, proposer, clock, log, retryMs, askVersions } = this.#parts
+    const { memberId: id, name, proposer, clock, log, retryMs, fetchVersions } = this.#deps
     try {
       const isAgreed = isDecided(agreedVersion)
-      const version = isAgreed ? agreedVersion : oldestVersion(await askVersions())
+      const version = isAgreed ? agreedVersion : oldestVersion(await fetchVersions())
       await publishAttributes(proposer, { id, name, clientUrls }, version)
-      this.#onHeard(clientUrls)
+      this.#onPublished(clientUrls)
     } catch (error) {
       if (error instanceof EtcdError && error.code === 'stopped') return
       log.warn('failed to publish this member', { error: (error as Error).message })
       clock.after(retryMs, () => {
-        this.#isTold = false
+        this.#isPublishStarted = false
         this.attempt(clientUrls)
       })
     }
@@ -108,32 +108,32 @@ export class Publication {
 // about the members, of which those from 3.7 on end when they read the old form: so they are asked.
 
 /** From here on members read the fields of their own, and 3.7 reads nothing else. */
-const firstWithOwnFields = '3.6.0'
+const firstVersionWithV3Fields = '3.6.0'
 
 export async function publishAttributes(
   proposer: Pick<Proposer, 'propose' | 'proposeV2'>,
   { id, name, clientUrls }: Pick<MemberRecord, 'id' | 'name' | 'clientUrls'>,
   agreedVersion: string,
 ): Promise<void> {
-  if (hasOwnFields(agreedVersion)) {
+  if (usesV3Fields(agreedVersion)) {
     const member_attributes = { name, client_urls: [...clientUrls] }
     const request = { member_ID: id.toString(), member_attributes }
     const message = ClusterMemberAttrSetRequest.encode(request).finish()
     await proposer.propose(requestField.clusterMemberAttrSet, message)
     return
   }
-  const urls = clientUrls.map(jsonString).join(',')
-  const value = `{"name":${jsonString(name)},"clientURLs":[${urls}]}`
-  await proposer.proposeV2(`/0/members/${memberHex(id)}/attributes`, value)
+  const urls = clientUrls.map(encodeJsonString).join(',')
+  const value = `{"name":${encodeJsonString(name)},"clientURLs":[${urls}]}`
+  await proposer.proposeV2(`/0/members/${formatMemberHex(id)}/attributes`, value)
 }
 
 async function publishVersion(proposer: Pick<Proposer, 'propose' | 'proposeV2'>, version: string) {
-  if (hasOwnFields(version)) {
+  if (usesV3Fields(version)) {
     const message = ClusterVersionSetRequest.encode({ ver: version }).finish()
     await proposer.propose(requestField.clusterVersionSet, message)
     return
   }
-  await proposer.proposeV2(versionPath, version)
+  await proposer.proposeV2(clusterVersionPath, version)
 }
 
 const isDecided = (agreedVersion: string): boolean =>
@@ -141,53 +141,64 @@ const isDecided = (agreedVersion: string): boolean =>
 
 /** The version whose form is read by all members that said theirs. */
 function oldestVersion(versions: readonly (string | undefined)[]): string {
-  const known = versions.filter((version) => version !== undefined)
-  return known.sort(compareVersions)[0] ?? undecidedVersion
+  const knownVersions = versions.filter((version) => version !== undefined)
+  return knownVersions.sort(compareVersions)[0] ?? undecidedVersion
 }
 
-const hasOwnFields = (version: string): boolean => compareVersions(version, firstWithOwnFields) >= 0
+const usesV3Fields = (version: string): boolean =>
+  compareVersions(version, firstVersionWithV3Fields) >= 0
 
-interface Around {
+interface VersionDeps {
   memberId: bigint
   membership: Membership
   node: Node
   proposer: Proposer
-  peerAsk: Partial<AskOptions>
+  peerRequestOptions: Partial<PeerRequestOptions>
   /** How long a member may take to say its version. */
   requestTimeoutMs: number
   clock: Clock
   log: Log
   /** The version that all would agree on if nobody held them back. */
-  newest: string
+  maxVersion: string
 }
 
 /** How long others may take when this member waits for them before it serves. */
-const othersTimeoutMs = 2_000
+const peerVersionTimeoutMs = 2_000
 
 /** What the other members say of themselves, undefined for those that do not answer. */
-export function versionsOfOthers({
+export function fetchPeerVersions({
   memberId,
   membership,
-  peerAsk,
-}: Pick<Around, 'memberId' | 'membership' | 'peerAsk'>): Promise<(string | undefined)[]> {
-  const others = membership.list().filter(({ id }) => id !== memberId)
-  const asked = others.map(({ peerUrls }) => askVersion(peerUrls, othersTimeoutMs, peerAsk))
-  return Promise.all(asked.map(async (answer) => (await answer)?.etcdserver))
+  peerRequestOptions,
+}: Pick<VersionDeps, 'memberId' | 'membership' | 'peerRequestOptions'>): Promise<
+  (string | undefined)[]
+> {
+  const peers = membership.list().filter(({ id }) => id !== memberId)
+  const requests = peers.map(({ peerUrls }) =>
+    getFirstVersion(peerUrls, peerVersionTimeoutMs, peerRequestOptions),
+  )
+  return Promise.all(requests.map(async (request) => (await request)?.etcdserver))
 }
 
-export function newVersionMonitor(around: Around): VersionMonitor {
-  const { memberId, membership, node, proposer, peerAsk, requestTimeoutMs } = around
-  const own = { etcdserver: etcdVersion, etcdcluster: clusterVersion, storage: clusterVersion }
+export function newVersionMonitor(deps: VersionDeps): VersionMonitor {
+  const { memberId, membership, node, proposer, peerRequestOptions, requestTimeoutMs } = deps
+  const localVersion = {
+    etcdserver: etcdVersion,
+    etcdcluster: clusterVersion,
+    storage: clusterVersion,
+  }
   const monitor = new VersionMonitor({
-    clock: around.clock,
-    log: around.log,
+    clock: deps.clock,
+    log: deps.log,
     isLeader: () => node.isLeader,
     members: () => membership.list(),
-    newest: around.newest,
-    agreed: () => membership.agreedVersion,
+    maxVersion: deps.maxVersion,
+    agreedVersion: () => membership.agreedVersion,
     downgrade: () => membership.downgrade,
-    ask: async ({ id, peerUrls }) =>
-      id === memberId ? own : askVersion(peerUrls, requestTimeoutMs, peerAsk),
+    fetchVersion: async ({ id, peerUrls }) =>
+      id === memberId
+        ? localVersion
+        : getFirstVersion(peerUrls, requestTimeoutMs, peerRequestOptions),
     propose: (version) => publishVersion(proposer, version),
   })
   membership.onDowngrade(() => monitor.check())

@@ -5,12 +5,12 @@
 
 import type { Clock } from '../../platform/clock.js'
 import { ConfChangeType } from '../../protocol/etcd/gen/raft.js'
-import { MemberUrlError, memberUrl } from '../../protocol/etcd/member-url.js'
+import { MemberUrlError, parseMemberUrl } from '../../protocol/etcd/member-url.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { memberId as newMemberId, parsePeerUrls } from '../../storage/initial-cluster.js'
 import { encodeMember, type MemberRecord } from '../../storage/schema.js'
-import type { Node, ProposalTerms } from '../node.js'
-import { type AskOptions, promoteMember } from '../peer/client.js'
+import type { Node, ProposalConditions } from '../node.js'
+import { type PeerRequestOptions, promoteMember } from '../peer/client.js'
 import type { PeerTransport } from '../peer/transport.js'
 import type { Proposer } from '../proposer.js'
 import type { Membership } from './membership.js'
@@ -18,9 +18,9 @@ import type { Membership } from './membership.js'
 /** As etcd: how long a connection must have lasted to count. */
 const healthIntervalMs = 5_000
 /** Part of the leader's log that a learner must have to become a voter. */
-const promotionMatch = 0.9
+const promotionMatchRatio = 0.9
 
-interface ReconfigurerParts {
+interface ReconfigurerDeps {
   memberId: bigint
   membership: Membership
   node: Node
@@ -28,19 +28,19 @@ interface ReconfigurerParts {
   /** Undefined for a member that no other can reach. */
   transport: PeerTransport | undefined
   clock: Clock
-  peerAsk: Partial<AskOptions>
+  peerRequestOptions: Partial<PeerRequestOptions>
   /** False: changes are proposed although they may cost the majority, for emergencies. */
   isStrict: boolean
 }
 
 /** For whom: a change is not proposed any more when they have gone. */
-type Caller = ProposalTerms['caller']
+type Caller = ProposalConditions['caller']
 
 export class Reconfigurer {
-  readonly #parts: ReconfigurerParts
+  readonly #deps: ReconfigurerDeps
 
-  constructor(parts: ReconfigurerParts) {
-    this.#parts = parts
+  constructor(deps: ReconfigurerDeps) {
+    this.#deps = deps
   }
 
   /** @returns the new member and all members after the change. @throws EtcdError */
@@ -49,8 +49,8 @@ export class Reconfigurer {
     isLearner: boolean,
     caller?: Caller,
   ): Promise<{ member: MemberRecord; members: MemberRecord[] }> {
-    const { membership, clock, transport, isStrict } = this.#parts
-    const peerUrls = parsePeerUrls(checkedUrls(urls))
+    const { membership, clock, transport, isStrict } = this.#deps
+    const peerUrls = parsePeerUrls(normalizePeerUrls(urls))
     const id = newMemberId(peerUrls, '', Math.floor(clock.wall() / 1000))
     const member: MemberRecord = { id, peerUrls, isLearner, name: '', clientUrls: [] }
     const type = isLearner
@@ -60,51 +60,58 @@ export class Reconfigurer {
     membership.check({ ...change, id: 0n })
     if (transport === undefined) throw new EtcdError('unhealthy')
     if (isStrict) {
-      if (!isLearner) this.#checkStartedForOneMore()
-      this.#checkConnectedForOneMore()
+      if (!isLearner) this.#checkStartedQuorumForAdd()
+      this.#checkConnectedQuorumForAdd()
     }
     return { member, members: await this.#propose(change, caller) }
   }
 
   /** @throws EtcdError */
   async remove(id: bigint, caller?: Caller): Promise<MemberRecord[]> {
-    const { membership, isStrict } = this.#parts
+    const { membership, isStrict } = this.#deps
     const change = { type: ConfChangeType.ConfChangeRemoveNode, node_id: id }
     membership.check({ ...change, id: 0n })
-    if (isStrict && membership.member(id)?.isLearner === false) this.#checkWithout(id)
+    if (isStrict && membership.member(id)?.isLearner === false) this.#checkQuorumForRemove(id)
     return this.#propose(change, caller)
   }
 
   /** Checks the URLs, which etcd leaves to its clients. @throws EtcdError */
   async update(id: bigint, urls: readonly string[], caller?: Caller): Promise<MemberRecord[]> {
-    const { membership } = this.#parts
-    const peerUrls = checkedUrls(urls)
-    const bare: MemberRecord = { id, peerUrls, isLearner: false, name: '', clientUrls: [] }
+    const { membership } = this.#deps
+    const peerUrls = normalizePeerUrls(urls)
+    const partialMember: MemberRecord = { id, peerUrls, isLearner: false, name: '', clientUrls: [] }
     const type = ConfChangeType.ConfChangeUpdateNode
-    const change = { type, node_id: id, context: Buffer.from(encodeMember(bare)) }
+    const change = { type, node_id: id, context: Buffer.from(encodeMember(partialMember)) }
     membership.check({ ...change, id: 0n })
     return this.#propose(change, caller)
   }
 
   /** Only the leader knows how far a learner is; others ask it. @throws EtcdError */
   async promote(id: bigint, caller?: Caller): Promise<MemberRecord[]> {
-    const { membership, node, memberId, isStrict } = this.#parts
-    if (node.leader !== memberId) return this.#askLeaderToPromote(id)
-    const bare: MemberRecord = { id, peerUrls: [], isLearner: false, name: '', clientUrls: [] }
+    const { membership, node, memberId, isStrict } = this.#deps
+    if (node.leader !== memberId) return this.#forwardPromotion(id)
+    const partialMember: MemberRecord = {
+      id,
+      peerUrls: [],
+      isLearner: false,
+      name: '',
+      clientUrls: [],
+    }
     const type = ConfChangeType.ConfChangeAddNode
-    const context = Buffer.from(encodeMember(bare, { promote: true }))
+    const context = Buffer.from(encodeMember(partialMember, { promote: true }))
     const change = { type, node_id: id, context }
     membership.check({ ...change, id: 0n })
     this.#checkInSync(id)
-    const { started, voters } = this.#counts(this.#voters())
+    const { started, voters } = this.#countStarted(this.#voters())
     if (isStrict && started + 1 < quorum(voters + 1)) throw new EtcdError('memberNotEnoughStarted')
     return this.#propose(change, caller)
   }
 
-  async #askLeaderToPromote(id: bigint): Promise<MemberRecord[]> {
-    const { membership, node } = this.#parts
+  async #forwardPromotion(id: bigint): Promise<MemberRecord[]> {
+    const { membership, node } = this.#deps
     const urls = membership.member(node.leader)?.peerUrls ?? []
-    for (const url of urls) return [...(await promoteMember(url, id, this.#parts.peerAsk))]
+    for (const url of urls)
+      return [...(await promoteMember(url, id, this.#deps.peerRequestOptions))]
     throw new EtcdError('noLeader')
   }
 
@@ -112,72 +119,74 @@ export class Reconfigurer {
     change: Parameters<Proposer['proposeConfChange']>[0],
     caller: Caller,
   ): Promise<MemberRecord[]> {
-    const outcome = await this.#parts.proposer.proposeConfChange(change, { caller })
+    const outcome = await this.#deps.proposer.proposeConfChange(change, { caller })
     if (outcome.kind !== 'members') throw new Error(`${outcome.kind} is no outcome of a change`)
     return outcome.members
   }
 
   #checkInSync(id: bigint): void {
-    const { progress, id: own } = this.#parts.node.status()
-    const learner = progress.get(id)?.match ?? 0
-    const leader = progress.get(own)?.match ?? 0
-    if (learner < leader * promotionMatch) throw new EtcdError('learnerNotReady')
+    const { progress, id: localId } = this.#deps.node.status()
+    const learnerMatch = progress.get(id)?.match ?? 0
+    const leaderMatch = progress.get(localId)?.match ?? 0
+    if (learnerMatch < leaderMatch * promotionMatchRatio) throw new EtcdError('learnerNotReady')
   }
 
   /** The first member may bring in a second, although one of two is no majority. */
-  #checkStartedForOneMore(): void {
-    const { started, voters } = this.#counts(this.#voters())
+  #checkStartedQuorumForAdd(): void {
+    const { started, voters } = this.#countStarted(this.#voters())
     if (started === 1 && voters === 1) return
     if (started < quorum(voters + 1)) throw new EtcdError('memberNotEnoughStarted')
   }
 
-  #checkConnectedForOneMore(): void {
+  #checkConnectedQuorumForAdd(): void {
     const voters = this.#voters()
     if (voters.length === 1) return
-    if (this.#connected(voters) < quorum(voters.length + 1)) throw new EtcdError('unhealthy')
+    if (this.#countConnected(voters) < quorum(voters.length + 1)) throw new EtcdError('unhealthy')
   }
 
   /**
    * A voter that cannot be reached may always go. One that is there, however short a time, counts
    * among those who decide, so after a start nobody who runs may go for a while.
    */
-  #checkWithout(id: bigint): void {
-    const { memberId, transport } = this.#parts
+  #checkQuorumForRemove(id: bigint): void {
+    const { memberId, transport } = this.#deps
     const voters = this.#voters()
-    const { started, voters: left } = this.#counts(voters.filter((voter) => voter.id !== id))
-    if (started < quorum(left)) throw new EtcdError('memberNotEnoughStarted')
+    const { started, voters: remainingVoters } = this.#countStarted(
+      voters.filter((voter) => voter.id !== id),
+    )
+    if (started < quorum(remainingVoters)) throw new EtcdError('memberNotEnoughStarted')
     if (id !== memberId && transport?.activeSince(id) === undefined) return
-    if (this.#connected(voters) - 1 < 1 + Math.floor((voters.length - 1) / 2)) {
+    if (this.#countConnected(voters) - 1 < 1 + Math.floor((voters.length - 1) / 2)) {
       throw new EtcdError('unhealthy')
     }
   }
 
   #voters(): MemberRecord[] {
-    return this.#parts.membership.list().filter(({ isLearner }) => !isLearner)
+    return this.#deps.membership.list().filter(({ isLearner }) => !isLearner)
   }
 
-  #counts(members: readonly MemberRecord[]): { started: number; voters: number } {
+  #countStarted(members: readonly MemberRecord[]): { started: number; voters: number } {
     return { started: members.filter(({ name }) => name !== '').length, voters: members.length }
   }
 
-  #connected(members: readonly MemberRecord[]): number {
+  #countConnected(members: readonly MemberRecord[]): number {
     return members.filter(({ id }) => this.#isConnected(id)).length
   }
 
   #isConnected(id: bigint): boolean {
-    const { memberId, transport, clock } = this.#parts
+    const { memberId, transport, clock } = this.#deps
     if (id === memberId) return true
-    const since = transport?.activeSince(id)
-    return since !== undefined && clock.now() - since >= healthIntervalMs
+    const activeSinceMs = transport?.activeSince(id)
+    return activeSinceMs !== undefined && clock.now() - activeSinceMs >= healthIntervalMs
   }
 }
 
 const quorum = (voters: number): number => Math.floor(voters / 2) + 1
 
-function checkedUrls(urls: readonly string[]): string[] {
+function normalizePeerUrls(urls: readonly string[]): string[] {
   if (urls.length === 0) throw new EtcdError('memberBadUrls')
   try {
-    return urls.map((url) => memberUrl(url).text)
+    return urls.map((url) => parseMemberUrl(url).text)
   } catch (error) {
     if (!(error instanceof MemberUrlError)) throw error
     throw new EtcdError('memberBadUrls', { cause: error })

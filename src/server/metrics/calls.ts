@@ -2,25 +2,25 @@
 
 import type { Clock } from '../../platform/clock.js'
 import { methods as schemas } from '../../protocol/etcd/gen/schema.js'
-import { messageHeadBytes } from '../../protocol/grpc/frame.js'
-import { type Handler, rpcErrorOf, type ServerStream } from '../../protocol/grpc/server/server.js'
+import { messagePrefixBytes } from '../../protocol/grpc/message-framing.js'
+import { type Handler, type ServerStream, toRpcError } from '../../protocol/grpc/server/server.js'
 import { statusName, statusNames } from '../../protocol/grpc/status.js'
-import { streaming, streamWith, unary } from '../rpc/handlers.js'
-import type { ServiceParts } from '../rpc/parts.js'
+import { overrideStream, streaming, unary } from '../rpc/handlers.js'
+import type { ServiceDeps } from '../rpc/service-deps.js'
 import type { SlowRequests } from '../slow-requests.js'
-import { diskBuckets } from './figures.js'
+import { diskBuckets } from './member-stats.js'
 import {
   Counter,
   callBuckets,
-  exponential,
+  exponentialBuckets,
   Histogram,
   type HistogramName,
   type Labels,
-  type Metrics,
+  type MetricsRegistry,
   type Sample,
 } from './registry.js'
 
-interface Method {
+interface MethodMetrics {
   readonly path: string
   readonly labels: Labels
   readonly isUnary: boolean
@@ -40,165 +40,174 @@ interface Method {
 
 export class CallMetrics {
   readonly #clock: Clock
-  readonly #slow: Pick<SlowRequests, 'callMs' | 'onCall'>
+  readonly #slowRequests: Pick<SlowRequests, 'callThresholdMs' | 'onCall'>
   readonly #isExtensive: boolean
-  readonly #byPath = new Map<string, Method>()
+  readonly #byPath = new Map<string, MethodMetrics>()
   /** By version, in the order in which they came. */
-  readonly #clients = { unary: new Map<string, Counter>(), stream: new Map<string, Counter>() }
+  readonly #callsByVersion = {
+    unary: new Map<string, Counter>(),
+    stream: new Map<string, Counter>(),
+  }
   #receivedBytes = 0
   #sentBytes = 0
 
   constructor(
-    metrics: Metrics,
-    { clock, slow }: Pick<ServiceParts, 'clock' | 'slow'>,
+    metrics: MetricsRegistry,
+    { clock, slow }: Pick<ServiceDeps, 'clock' | 'slow'>,
     { isExtensive }: { isExtensive: boolean },
   ) {
     this.#clock = clock
-    this.#slow = slow
+    this.#slowRequests = slow
     this.#isExtensive = isExtensive
     this.#register(metrics)
     this.#registerStore(metrics)
     if (isExtensive) {
-      metrics.read({
+      metrics.register({
         grpc_server_handling_seconds: () =>
-          this.#all().flatMap(({ labels, seconds }) =>
+          this.#allMethods().flatMap(({ labels, seconds }) =>
             seconds ? [[labels, seconds] as const] : [],
           ),
       })
     }
   }
 
-  counted(path: string, handler: Handler): Handler {
-    const method = newMethod(path, { isExtensive: this.#isExtensive })
+  instrument(path: string, handler: Handler): Handler {
+    const method = newMethodMetrics(path, { isExtensive: this.#isExtensive })
     this.#byPath.set(path, method)
     return handler.kind === 'unary'
-      ? this.#countedUnary(method, handler)
-      : this.#countedStream(method, handler)
+      ? this.#instrumentUnary(method, handler)
+      : this.#instrumentStream(method, handler)
   }
 
-  #countedUnary(method: Method, { handle }: Extract<Handler, { kind: 'unary' }>): Handler {
+  #instrumentUnary(
+    method: MethodMetrics,
+    { handle }: Extract<Handler, { kind: 'unary' }>,
+  ): Handler {
     const { path } = method
-    const slow = this.#slow
+    const slow = this.#slowRequests
     return unary((request, call) => {
-      const startedMs = this.#begin(method, call.metadata['client-api-version'])
-      this.#noteReceived(method, request.length)
-      const finish = (answer: Uint8Array): Uint8Array => {
-        this.#noteSent(method, answer.length)
-        const tookMs = this.#end(method, startedMs, 'OK')
-        if (tookMs > slow.callMs)
-          slow.onCall({ path, peer: call.peer.address, tookMs, request, answer })
-        return answer
+      const startedMs = this.#recordStart(method, call.metadata['client-api-version'])
+      this.#recordReceived(method, request.length)
+      const finish = (response: Uint8Array): Uint8Array => {
+        this.#recordSent(method, response.length)
+        const elapsedMs = this.#recordEnd(method, startedMs, 'OK')
+        if (elapsedMs > slow.callThresholdMs)
+          slow.onCall({ path, peer: call.peer.address, tookMs: elapsedMs, request, response })
+        return response
       }
       const fail = (thrown: unknown): never => {
-        const { code, details: error } = rpcErrorOf(thrown)
-        const tookMs = this.#end(method, startedMs, statusName(code))
-        if (tookMs > slow.callMs)
-          slow.onCall({ path, peer: call.peer.address, tookMs, request, error })
+        const { code, details: error } = toRpcError(thrown)
+        const elapsedMs = this.#recordEnd(method, startedMs, statusName(code))
+        if (elapsedMs > slow.callThresholdMs)
+          slow.onCall({ path, peer: call.peer.address, tookMs: elapsedMs, request, error })
         throw thrown
       }
       try {
-        const answer = handle(request, call)
-        return answer instanceof Uint8Array ? finish(answer) : answer.then(finish, fail)
+        const response = handle(request, call)
+        return response instanceof Uint8Array ? finish(response) : response.then(finish, fail)
       } catch (thrown) {
         return fail(thrown)
       }
     })
   }
 
-  #countedStream(method: Method, { handle }: Extract<Handler, { kind: 'stream' }>): Handler {
+  #instrumentStream(
+    method: MethodMetrics,
+    { handle }: Extract<Handler, { kind: 'stream' }>,
+  ): Handler {
     return streaming(async (stream) => {
-      const startedMs = this.#begin(method, stream.metadata['client-api-version'])
+      const startedMs = this.#recordStart(method, stream.metadata['client-api-version'])
       try {
-        await handle(this.#countedMessages(method, stream))
-        this.#end(method, startedMs, 'OK')
+        await handle(this.#instrumentMessages(method, stream))
+        this.#recordEnd(method, startedMs, 'OK')
       } catch (thrown) {
-        this.#end(method, startedMs, statusName(rpcErrorOf(thrown).code))
+        this.#recordEnd(method, startedMs, statusName(toRpcError(thrown).code))
         throw thrown
       }
     })
   }
 
-  #countedMessages(method: Method, stream: ServerStream): ServerStream {
-    const received = (bytes: number) => this.#noteReceived(method, bytes)
+  #instrumentMessages(method: MethodMetrics, stream: ServerStream): ServerStream {
+    const recordReceived = (bytes: number) => this.#recordReceived(method, bytes)
     const writeFramed = stream.writeFramed?.bind(stream)
-    return streamWith(stream, {
+    return overrideStream(stream, {
       write: (...messages) => {
-        for (const { length } of messages) this.#noteSent(method, length)
+        for (const { length } of messages) this.#recordSent(method, length)
         return stream.write(...messages)
       },
       ...(writeFramed && {
         writeFramed: (messages) => {
           const { bytes, count } = messages
           method.sent += count
-          this.#sentBytes += bytes.length - count * messageHeadBytes
+          this.#sentBytes += bytes.length - count * messagePrefixBytes
           return writeFramed(messages)
         },
       }),
       async *[Symbol.asyncIterator]() {
         for await (const message of stream) {
-          received(message.length)
+          recordReceived(message.length)
           yield message
         }
       },
     })
   }
 
-  #begin(method: Method, version = 'unknown'): number {
+  #recordStart(method: MethodMetrics, version = 'unknown'): number {
     method.started++
-    const clients = this.#clients[method.isUnary ? 'unary' : 'stream']
-    let client = clients.get(version)
-    if (client === undefined) {
-      client = new Counter()
-      clients.set(version, client)
+    const clients = this.#callsByVersion[method.isUnary ? 'unary' : 'stream']
+    let counter = clients.get(version)
+    if (counter === undefined) {
+      counter = new Counter()
+      clients.set(version, counter)
     }
-    client.value++
+    counter.value++
     return this.#clock.now()
   }
 
   /** The milliseconds that the call took. */
-  #end(method: Method, startedMs: number, code: string): number {
+  #recordEnd(method: MethodMetrics, startedMs: number, code: string): number {
     if (code === 'OK') method.succeeded++
     else method.failed.set(code, (method.failed.get(code) ?? 0) + 1)
-    const tookMs = this.#clock.now() - startedMs
-    method.seconds?.observe(tookMs / 1000)
-    method.request?.[code === 'OK' ? 'success' : 'failure'].observe(tookMs / 1000)
-    method.longSeconds?.observe(tookMs / 1000)
-    return tookMs
+    const elapsedMs = this.#clock.now() - startedMs
+    method.seconds?.observe(elapsedMs / 1000)
+    method.request?.[code === 'OK' ? 'success' : 'failure'].observe(elapsedMs / 1000)
+    method.longSeconds?.observe(elapsedMs / 1000)
+    return elapsedMs
   }
 
-  #noteReceived(method: Method, bytes: number): void {
+  #recordReceived(method: MethodMetrics, bytes: number): void {
     method.received++
     this.#receivedBytes += bytes
   }
 
-  #noteSent(method: Method, bytes: number): void {
+  #recordSent(method: MethodMetrics, bytes: number): void {
     method.sent++
     this.#sentBytes += bytes
   }
 
-  #all(): Method[] {
+  #allMethods(): MethodMetrics[] {
     return [...this.#byPath.values()]
   }
 
-  #register(metrics: Metrics): void {
-    const each = (figure: (method: Method) => number) => () =>
-      this.#all().map((method): Sample => [method.labels, figure(method)])
-    metrics.read({
-      grpc_server_started_total: each(({ started }) => started),
-      grpc_server_msg_received_total: each(({ received }) => received),
-      grpc_server_msg_sent_total: each(({ sent }) => sent),
-      grpc_server_handled_total: () => this.#all().flatMap(handledSamples),
+  #register(metrics: MetricsRegistry): void {
+    const perMethod = (getValue: (method: MethodMetrics) => number) => () =>
+      this.#allMethods().map((method): Sample => [method.labels, getValue(method)])
+    metrics.register({
+      grpc_server_started_total: perMethod(({ started }) => started),
+      grpc_server_msg_received_total: perMethod(({ received }) => received),
+      grpc_server_msg_sent_total: perMethod(({ sent }) => sent),
+      grpc_server_handled_total: () => this.#allMethods().flatMap(handledSamples),
       etcd_network_client_grpc_received_bytes_total: () => this.#receivedBytes,
       etcd_network_client_grpc_sent_bytes_total: () => this.#sentBytes,
       etcd_server_client_requests_total: () => [
-        ...clientSamples('unary', this.#clients.unary),
-        ...clientSamples('stream', this.#clients.stream),
+        ...clientSamples('unary', this.#callsByVersion.unary),
+        ...clientSamples('stream', this.#callsByVersion.stream),
       ],
     })
   }
 
-  *#requests(): Generator<readonly [Labels, Histogram]> {
-    for (const { request } of this.#all()) {
+  *#requestDurations(): Generator<readonly [Labels, Histogram]> {
+    for (const { request } of this.#allMethods()) {
       if (request === undefined) continue
       const { type, success, failure } = request
       if (success.count > 0) yield [{ success: 'true', type }, success]
@@ -207,19 +216,21 @@ export class CallMetrics {
   }
 
   /** What methods say about the store and its leases. */
-  #registerStore(metrics: Metrics): void {
-    const calls = (...paths: string[]) => this.#successes(paths)
-    metrics.read({
-      etcd_mvcc_range_total: () => calls('/etcdserverpb.KV/Range', '/etcdserverpb.KV/RangeStream'),
-      etcd_mvcc_txn_total: () => calls('/etcdserverpb.KV/Txn'),
-      etcd_server_learner_promote_successes: () => calls('/etcdserverpb.Cluster/MemberPromote'),
-      etcd_debugging_mvcc_watch_stream_total: () => this.#underWay('/etcdserverpb.Watch/Watch'),
-      etcd_server_request_duration_seconds: () => this.#requests(),
+  #registerStore(metrics: MetricsRegistry): void {
+    const successCount = (...paths: string[]) => this.#successes(paths)
+    metrics.register({
+      etcd_mvcc_range_total: () =>
+        successCount('/etcdserverpb.KV/Range', '/etcdserverpb.KV/RangeStream'),
+      etcd_mvcc_txn_total: () => successCount('/etcdserverpb.KV/Txn'),
+      etcd_server_learner_promote_successes: () =>
+        successCount('/etcdserverpb.Cluster/MemberPromote'),
+      etcd_debugging_mvcc_watch_stream_total: () => this.#activeCalls('/etcdserverpb.Watch/Watch'),
+      etcd_server_request_duration_seconds: () => this.#requestDurations(),
       etcd_debugging_lease_renewed_total: () =>
         this.#byPath.get('/etcdserverpb.Lease/LeaseKeepAlive')?.sent ?? 0,
     })
     for (const [path, { name }] of Object.entries(longMethods)) {
-      metrics.read({
+      metrics.register({
         [name]: () => {
           const seconds = this.#byPath.get(path)?.longSeconds
           return seconds === undefined ? [] : [[{}, seconds]]
@@ -228,7 +239,7 @@ export class CallMetrics {
     }
   }
 
-  #underWay(path: string): number {
+  #activeCalls(path: string): number {
     const method = this.#byPath.get(path)
     return method === undefined
       ? 0
@@ -241,29 +252,29 @@ export class CallMetrics {
 }
 
 /** Methods that may take long, and how many steps etcd has for them, the first one of 10 ms. */
-const longMethods: Readonly<Record<string, { name: HistogramName; steps: number }>> = {
+const longMethods: Readonly<Record<string, { name: HistogramName; bucketCount: number }>> = {
   '/etcdserverpb.Maintenance/Hash': {
     name: 'etcd_mvcc_hash_duration_seconds',
-    steps: 15,
+    bucketCount: 15,
   },
   '/etcdserverpb.Maintenance/HashKV': {
     name: 'etcd_mvcc_hash_rev_duration_seconds',
-    steps: 15,
+    bucketCount: 15,
   },
   '/etcdserverpb.Maintenance/Snapshot': {
     name: 'etcd_disk_backend_snapshot_duration_seconds',
-    steps: 17,
+    bucketCount: 17,
   },
 }
 
-function newMethod(path: string, { isExtensive }: { isExtensive: boolean }): Method {
+function newMethodMetrics(path: string, { isExtensive }: { isExtensive: boolean }): MethodMetrics {
   const [, service = '', name = ''] = path.split('/')
   const labels = {
     grpc_method: name,
     grpc_service: service,
     grpc_type: schemas[path]?.kind ?? (name === 'Watch' ? 'server_stream' : 'unary'),
   }
-  const steps = longMethods[path]?.steps
+  const bucketCount = longMethods[path]?.bucketCount
   const type = requestType(path)
   return {
     path,
@@ -276,7 +287,8 @@ function newMethod(path: string, { isExtensive }: { isExtensive: boolean }): Met
     failed: new Map(),
     seconds: isExtensive ? new Histogram(callBuckets) : undefined,
     request: type === undefined ? undefined : newRequestTimes(type),
-    longSeconds: steps === undefined ? undefined : new Histogram(exponential(0.01, steps)),
+    longSeconds:
+      bucketCount === undefined ? undefined : new Histogram(exponentialBuckets(0.01, bucketCount)),
   }
 }
 
@@ -285,7 +297,7 @@ const newRequestTimes = (type: string) => {
 }
 
 /** What never happened has a zero, so that a rate sees the first time. */
-function handledSamples({ labels, succeeded, failed }: Method): Sample[] {
+function handledSamples({ labels, succeeded, failed }: MethodMetrics): Sample[] {
   const countOf = (code: string) => (code === 'OK' ? succeeded : (failed.get(code) ?? 0))
   return statusNames.map((grpc_code) => [{ grpc_code, ...labels }, countOf(grpc_code)])
 }
@@ -296,7 +308,7 @@ const clientSamples = (type: string, clients: ReadonlyMap<string, Counter>): Sam
 const sum = (values: readonly (number | undefined)[]): number =>
   values.reduce((total: number, value) => total + (value ?? 0), 0)
 
-const types: Readonly<Record<string, string>> = {
+const requestTypes: Readonly<Record<string, string>> = {
   '/etcdserverpb.KV/Range': 'Range',
   '/etcdserverpb.KV/Put': 'Put',
   '/etcdserverpb.KV/DeleteRange': 'DeleteRange',
@@ -312,5 +324,5 @@ const types: Readonly<Record<string, string>> = {
 function requestType(path: string): string | undefined {
   const [, name = ''] =
     /^\/etcdserverpb\.Auth\/(?:Auth)?(Enable|Disable|User.*|Role.*)$/.exec(path) ?? []
-  return name === '' ? types[path] : `Auth${name}`
+  return name === '' ? requestTypes[path] : `Auth${name}`
 }

@@ -6,14 +6,14 @@ export type Labels = Readonly<Record<string, string>>
 export type Sample = readonly [labels: Labels, value: number]
 
 export type HistogramName = keyof typeof families.histogram
-type FigureName = keyof typeof families.counter | keyof typeof families.gauge | HistogramName
+type MetricName = keyof typeof families.counter | keyof typeof families.gauge | HistogramName
 
-type Figure = number | Histogram
-type Look = () => Figure | Iterable<readonly [Labels, Figure]>
+type MetricValue = number | Histogram
+type Collector = () => MetricValue | Iterable<readonly [Labels, MetricValue]>
 
 /** Steps of which each is twice the one before. */
-export const exponential = (first: number, count: number): readonly number[] =>
-  Array.from({ length: count }, (_, at) => first * 2 ** at)
+export const exponentialBuckets = (first: number, count: number): readonly number[] =>
+  Array.from({ length: count }, (_, index) => first * 2 ** index)
 
 /** Seconds; the usual ones for calls. */
 export const callBuckets = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10] as const
@@ -41,16 +41,16 @@ export class Histogram {
     this.#sum += value
     this.count++
     const bounds = this.#bounds
-    let at = 0
-    while (at < bounds.length && value > (bounds[at] as number)) at++
-    if (at < bounds.length) this.#counts[at] = (this.#counts[at] ?? 0) + 1
+    let index = 0
+    while (index < bounds.length && value > (bounds[index] as number)) index++
+    if (index < bounds.length) this.#counts[index] = (this.#counts[index] ?? 0) + 1
   }
 
   *samples(labels: Labels): Generator<readonly [string, Labels, number]> {
-    let sum = 0
-    for (const [at, bound] of this.#bounds.entries()) {
-      sum += this.#counts[at] ?? 0
-      yield ['_bucket', { ...labels, le: goNumber(bound) }, sum]
+    let cumulativeCount = 0
+    for (const [index, bound] of this.#bounds.entries()) {
+      cumulativeCount += this.#counts[index] ?? 0
+      yield ['_bucket', { ...labels, le: formatGoNumber(bound) }, cumulativeCount]
     }
     yield ['_bucket', { ...labels, le: '+Inf' }, this.count]
     yield ['_sum', labels, this.#sum]
@@ -58,49 +58,54 @@ export class Histogram {
   }
 }
 
-export class Metrics {
-  readonly #looks = new Map<string, Look>()
+export class MetricsRegistry {
+  readonly #collectors = new Map<string, Collector>()
 
   /** Figures that are looked up when they are asked for: one value, or one for each labels. */
-  read(figures: { readonly [K in FigureName]?: Look }): void {
-    for (const [name, look] of Object.entries(figures)) this.#looks.set(name, look)
+  register(collectors: { readonly [K in MetricName]?: Collector }): void {
+    for (const [name, collector] of Object.entries(collectors))
+      this.#collectors.set(name, collector)
   }
 
   /** By name; a family without samples is left out. */
   text(): string {
-    const all = Object.entries(families).flatMap(([type, helps]) =>
-      Object.entries(helps).map(([name, help]) => {
+    const blocks = Object.entries(families).flatMap(([type, helpTexts]) =>
+      Object.entries(helpTexts).map(([name, help]) => {
         const lines: string[] = []
-        for (const [suffix, labels, value] of linesOf(this.#looks.get(name)?.() ?? [])) {
-          lines.push(`${name}${suffix}${labelText(labels)} ${value}\n`)
+        for (const [suffix, labels, value] of sampleLines(this.#collectors.get(name)?.() ?? [])) {
+          lines.push(`${name}${suffix}${formatLabels(labels)} ${value}\n`)
         }
-        const head = `# HELP ${name} ${help}\n# TYPE ${name} ${type}\n`
-        return lines.length === 0 ? '' : `${head}${lines.join('')}`
+        const header = `# HELP ${name} ${help}\n# TYPE ${name} ${type}\n`
+        return lines.length === 0 ? '' : `${header}${lines.join('')}`
       }),
     )
-    return all.sort().join('')
+    return blocks.sort().join('')
   }
 }
 
 /** Suffix of the name, labels, value. */
-function* linesOf(found: ReturnType<Look>): Generator<readonly [string, Labels, number]> {
-  const isOne = typeof found === 'number' || found instanceof Histogram
-  for (const [labels, figure] of isOne ? [[{}, found] as const] : found) {
-    if (typeof figure === 'number') yield ['', labels, figure]
-    else yield* figure.samples(labels)
+function* sampleLines(
+  collected: ReturnType<Collector>,
+): Generator<readonly [string, Labels, number]> {
+  const isSingleValue = typeof collected === 'number' || collected instanceof Histogram
+  for (const [labels, value] of isSingleValue ? [[{}, collected] as const] : collected) {
+    if (typeof value === 'number') yield ['', labels, value]
+    else yield* value.samples(labels)
   }
 }
 
 /** As Go writes a number, since a label is compared letter by letter: 8.388608e+06. */
-function goNumber(value: number): string {
+function formatGoNumber(value: number): string {
   if (value < 1e6) return String(value)
   return value.toExponential().replace(/e\+(\d)$/, 'e+0$1')
 }
 
-function labelText(labels: Labels): string {
-  const pairs = Object.entries(labels).map(([name, value]) => `${name}="${escaped(value)}"`)
+function formatLabels(labels: Labels): string {
+  const pairs = Object.entries(labels).map(
+    ([name, value]) => `${name}="${escapeLabelValue(value)}"`,
+  )
   return pairs.length === 0 ? '' : `{${pairs.join(',')}}`
 }
 
-const escaped = (value: string): string =>
+const escapeLabelValue = (value: string): string =>
   value.replace(/[\\"]/g, (char) => `\\${char}`).replaceAll('\n', '\\n')

@@ -6,14 +6,14 @@ import { type Json, parseJson } from '../../protocol/etcd/exact-json.js'
 import { LeaseInternalRequest, LeaseInternalResponse } from '../../protocol/etcd/gen/lease.js'
 import { LeaseKeepAliveRequest, LeaseKeepAliveResponse } from '../../protocol/etcd/gen/rpc.js'
 import { EtcdError, etcdErrorCode } from '../../protocol/etcd/rpc-errors.js'
-import { type MemberRecord, memberFrom, memberHex } from '../../storage/schema.js'
-import { headerName, isOfOther, otherCluster, parseId } from './identity.js'
+import { formatMemberHex, type MemberRecord, memberFromJson } from '../../storage/schema.js'
+import { clusterIdMismatch, headerName, isFromOtherCluster, parseId } from './identity.js'
 import { promotePath, promotionErrors } from './member-routes.js'
 import type { PeerTlsSource } from './peer-url.js'
-import { type Answer, exchange } from './post.js'
+import { type PeerResponse, sendRequest } from './request.js'
 import type { LeaseTtl, PeerHashKv, VersionJson } from './transport.js'
 
-export interface AskOptions {
+export interface PeerRequestOptions {
   timeoutMs: number
   /** For URLs that begin with https. */
   tls?: PeerTlsSource
@@ -25,7 +25,7 @@ export interface AskOptions {
 /** As etcd's time-out of a request, with the default time for elections. */
 const defaultTimeoutMs = 7_000
 
-interface Question {
+interface PeerRequest {
   method: 'GET' | 'POST'
   path: string
   type?: string
@@ -35,17 +35,17 @@ interface Question {
 /** The first list that one of the URLs gives, tried in order. */
 export async function getMembers(
   urls: readonly string[],
-  options: AskOptions,
+  options: PeerRequestOptions,
 ): Promise<{ clusterId: bigint; members: MemberRecord[] }> {
   const errors: string[] = []
   for (const url of urls) {
     try {
-      const { headers, body } = success(
-        await ask(url, { method: 'GET', path: '/members' }, options),
+      const { headers, body } = requireOk(
+        await requestPeer(url, { method: 'GET', path: '/members' }, options),
       )
       const clusterId = parseId(String(headers['x-etcd-cluster-id']))
       if (clusterId === undefined) throw new Error('the answer names no cluster')
-      return { clusterId, members: memberList(body) }
+      return { clusterId, members: parseMemberList(body) }
     } catch (error) {
       errors.push(`${url}: ${(error as Error).message}`)
     }
@@ -53,46 +53,48 @@ export async function getMembers(
   throw new Error(`no member answered: ${errors.join('; ')}`)
 }
 
-export async function getVersion(url: string, options: AskOptions): Promise<VersionJson> {
-  const { body } = success(await ask(url, { method: 'GET', path: '/version' }, options))
-  const fields = object(body)
-  const text = (name: string) => {
+export async function getVersion(url: string, options: PeerRequestOptions): Promise<VersionJson> {
+  const { body } = requireOk(await requestPeer(url, { method: 'GET', path: '/version' }, options))
+  const fields = parseObject(body)
+  const stringField = (name: string) => {
     const value = fields.get(name)
     return typeof value === 'string' ? value : undefined
   }
-  const etcdserver = text('etcdserver')
-  const etcdcluster = text('etcdcluster')
+  const etcdserver = stringField('etcdserver')
+  const etcdcluster = stringField('etcdcluster')
   if (etcdserver === undefined || etcdcluster === undefined) {
     throw new Error(`no version: ${body.toString()}`)
   }
   // Before 3.6 the form of the storage had no version.
-  return { etcdserver, etcdcluster, storage: text('storage') ?? '' }
+  return { etcdserver, etcdcluster, storage: stringField('storage') ?? '' }
 }
 
 /** Asks the leader to make a learner a voter. @throws EtcdError as MemberPromote does */
 export async function promoteMember(
   url: string,
   id: bigint,
-  options: Partial<AskOptions> = {},
+  options: Partial<PeerRequestOptions> = {},
 ): Promise<MemberRecord[]> {
-  const answer = await ask(url, { method: 'POST', path: `${promotePath}${id}` }, options)
-  const said = reason(answer)
-  const known = promotionErrors.find(({ status, text }) => {
-    return answer.status === status && said === text
+  const response = await requestPeer(url, { method: 'POST', path: `${promotePath}${id}` }, options)
+  const errorText = bodyText(response)
+  const knownError = promotionErrors.find(({ status, text }) => {
+    return response.status === status && errorText === text
   })
-  if (known !== undefined) throw new EtcdError(known.code)
-  return memberList(success(answer).body)
+  if (knownError !== undefined) throw new EtcdError(knownError.code)
+  return parseMemberList(requireOk(response).body)
 }
 
 /** Undefined: no such lease. */
 export async function renewLease(
   url: string,
   id: bigint,
-  options: Partial<AskOptions> = {},
+  options: Partial<PeerRequestOptions> = {},
 ): Promise<number | undefined> {
   const body = LeaseKeepAliveRequest.encode({ ID: String(id) }).finish()
-  const answer = await askLessor(url, '/leases', body, options)
-  return answer === undefined ? undefined : Number(LeaseKeepAliveResponse.decode(answer.body).TTL)
+  const response = await postLeaseRequest(url, '/leases', body, options)
+  return response === undefined
+    ? undefined
+    : Number(LeaseKeepAliveResponse.decode(response.body).TTL)
 }
 
 /** Undefined: no such lease. */
@@ -100,13 +102,13 @@ export async function leaseTimeToLive(
   url: string,
   id: bigint,
   keys: boolean,
-  options: Partial<AskOptions> = {},
+  options: Partial<PeerRequestOptions> = {},
 ): Promise<LeaseTtl | undefined> {
   const LeaseTimeToLiveRequest = { ID: String(id), keys }
   const body = LeaseInternalRequest.encode({ LeaseTimeToLiveRequest }).finish()
-  const answer = await askLessor(url, '/leases/internal', body, options)
-  if (answer === undefined) return undefined
-  const { LeaseTimeToLiveResponse: lease } = LeaseInternalResponse.decode(answer.body)
+  const response = await postLeaseRequest(url, '/leases/internal', body, options)
+  if (response === undefined) return undefined
+  const { LeaseTimeToLiveResponse: lease } = LeaseInternalResponse.decode(response.body)
   if (lease === undefined) throw new Error('the answer describes no lease')
   return {
     ttlSeconds: Number(lease.grantedTTL),
@@ -120,28 +122,28 @@ export async function leaseTimeToLive(
 export async function peerHashKv(
   url: string,
   revision: number,
-  options: Partial<AskOptions> = {},
+  options: Partial<PeerRequestOptions> = {},
 ): Promise<PeerHashKv> {
   const body = Buffer.from(JSON.stringify(revision === 0 ? {} : { revision }))
-  const question = { path: '/members/hashkv', type: 'application/json', body }
-  const answer = await ask(url, { method: 'GET', ...question }, options)
-  const code = etcdErrorCode(`etcdserver: ${reason(answer)}`)
-  if (answer.status === 400 && code !== undefined) throw new EtcdError(code)
-  const fields = object(success(answer).body)
+  const request = { path: '/members/hashkv', type: 'application/json', body }
+  const response = await requestPeer(url, { method: 'GET', ...request }, options)
+  const code = etcdErrorCode(`etcdserver: ${bodyText(response)}`)
+  if (response.status === 400 && code !== undefined) throw new EtcdError(code)
+  const fields = parseObject(requireOk(response).body)
   const header = fields.get('header')
   return {
-    revision: header instanceof Map ? count(header.get('revision')) : 0,
-    hash: count(fields.get('hash')),
-    compactRevision: count(fields.get('compact_revision')),
-    hashRevision: count(fields.get('hash_revision')),
+    revision: header instanceof Map ? numberOrZero(header.get('revision')) : 0,
+    hash: numberOrZero(fields.get('hash')),
+    compactRevision: numberOrZero(fields.get('compact_revision')),
+    hashRevision: numberOrZero(fields.get('hash_revision')),
   }
 }
 
 /** The first answer that one of the URLs gives; undefined if none does. */
-export async function askVersion(
+export async function getFirstVersion(
   urls: readonly string[],
   timeoutMs: number,
-  options: Partial<AskOptions> = {},
+  options: Partial<PeerRequestOptions> = {},
 ): Promise<VersionJson | undefined> {
   for (const url of urls) {
     try {
@@ -156,12 +158,16 @@ export async function askVersion(
 /** As the first of the URLs says that answers; if none does, no. */
 export async function isDowngradeEnabled(
   urls: readonly string[],
-  options: Partial<AskOptions> = {},
+  options: Partial<PeerRequestOptions> = {},
 ): Promise<boolean> {
   for (const url of urls) {
     try {
-      const answer = await ask(url, { method: 'GET', path: '/downgrade/enabled' }, options)
-      return reason(success(answer)) === 'true'
+      const response = await requestPeer(
+        url,
+        { method: 'GET', path: '/downgrade/enabled' },
+        options,
+      )
+      return bodyText(requireOk(response)) === 'true'
     } catch {
       // An etcd 3.4 does not know the question.
     }
@@ -170,60 +176,67 @@ export async function isDowngradeEnabled(
 }
 
 /** Undefined: no such lease. @throws EtcdError when the member does not lead, or not yet */
-async function askLessor(
+async function postLeaseRequest(
   url: string,
   path: string,
   body: Uint8Array,
-  options: Partial<AskOptions>,
-): Promise<Answer | undefined> {
+  options: Partial<PeerRequestOptions>,
+): Promise<PeerResponse | undefined> {
   const type = 'application/protobuf'
-  const answer = await ask(url, { method: 'POST', path, type, body }, options)
-  if (answer.status === 404 && reason(answer) === 'lease not found') return undefined
-  if (answer.status === 408) throw new EtcdError('timeoutWaitAppliedIndex')
-  if (reason(answer) === 'not a primary lessor') throw new EtcdError('notLeader')
-  return success(answer)
+  const response = await requestPeer(url, { method: 'POST', path, type, body }, options)
+  if (response.status === 404 && bodyText(response) === 'lease not found') return undefined
+  if (response.status === 408) throw new EtcdError('timeoutWaitAppliedIndex')
+  if (bodyText(response) === 'not a primary lessor') throw new EtcdError('notLeader')
+  return requireOk(response)
 }
 
-async function ask(
+async function requestPeer(
   url: string,
-  { method, path, type, body = Buffer.alloc(0) }: Question,
-  { timeoutMs = defaultTimeoutMs, tls, clock = systemClock, clusterId }: Partial<AskOptions>,
-): Promise<Answer> {
+  { method, path, type, body = Buffer.alloc(0) }: PeerRequest,
+  {
+    timeoutMs = defaultTimeoutMs,
+    tls,
+    clock = systemClock,
+    clusterId,
+  }: Partial<PeerRequestOptions>,
+): Promise<PeerResponse> {
   const headers = {
     ...(type !== undefined && { 'Content-Type': type }),
-    ...(clusterId !== undefined && { [headerName.clusterId]: memberHex(clusterId) }),
+    ...(clusterId !== undefined && { [headerName.clusterId]: formatMemberHex(clusterId) }),
   }
   const limits = { clock, idleMs: timeoutMs, signal: AbortSignal.timeout(timeoutMs) }
-  const to = { url, path, method, tls, agents: undefined } as const
-  const answer = await exchange({ ...to, headers, body, ...limits })
-  if (clusterId !== undefined && isOfOther(clusterId, answer.headers)) throw new Error(otherCluster)
-  return answer
+  const target = { url, path, method, tls, agents: undefined } as const
+  const response = await sendRequest({ ...target, headers, body, ...limits })
+  if (clusterId !== undefined && isFromOtherCluster(clusterId, response.headers))
+    throw new Error(clusterIdMismatch)
+  return response
 }
 
 /** @throws when the answer is a refusal */
-function success(answer: Answer): Answer {
-  if (answer.status === 200) return answer
-  throw new Error(`${answer.status} ${reason(answer)}`)
+function requireOk(response: PeerResponse): PeerResponse {
+  if (response.status === 200) return response
+  throw new Error(`${response.status} ${bodyText(response)}`)
 }
 
-const reason = ({ body }: Answer): string => body.toString().replace(/\n$/, '')
+const bodyText = ({ body }: PeerResponse): string => body.toString().replace(/\n$/, '')
 
-function memberList(body: Buffer): MemberRecord[] {
+function parseMemberList(body: Buffer): MemberRecord[] {
   const list = parseJson(body.toString())
   if (!Array.isArray(list)) throw new Error(`no list of members: ${body.toString()}`)
   return list.map((fields) => {
-    const member = memberFrom(fields)
+    const member = memberFromJson(fields)
     if (member === undefined) throw new Error(`no list of members: ${body.toString()}`)
     const { promote: _, ...record } = member
     return record
   })
 }
 
-function object(body: Buffer): Map<string, Json> {
+function parseObject(body: Buffer): Map<string, Json> {
   const value = parseJson(body.toString())
   if (value instanceof Map) return value
   throw new Error(`no JSON object: ${body.toString()}`)
 }
 
 /** Go leaves zeros out. */
-const count = (value: Json | undefined): number => (typeof value === 'bigint' ? Number(value) : 0)
+const numberOrZero = (value: Json | undefined): number =>
+  typeof value === 'bigint' ? Number(value) : 0

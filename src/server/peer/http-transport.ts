@@ -6,15 +6,15 @@ import type { Clock } from '../../platform/clock.js'
 import type { Log } from '../../platform/log.js'
 import { type Message, MessageType } from '../../protocol/etcd/gen/raft.js'
 import { type HttpListener, listenHttp } from '../../protocol/grpc/server/http1.js'
-import type { ListenAt } from '../../protocol/grpc/server/server.js'
-import { memberHex } from '../../storage/schema.js'
-import { refuse, refuseJson } from './answer.js'
-import type { Identity } from './identity.js'
-import { type MemberRouteParts, memberRoute, serveProbing } from './member-routes.js'
-import { newPipeline, Peer, type PeerParts } from './peer.js'
+import type { ListenTarget } from '../../protocol/grpc/server/server.js'
+import { formatMemberHex } from '../../storage/schema.js'
+import { sendError, sendJsonError } from './http-io.js'
+import type { PeerIdentity } from './identity.js'
+import { findMemberRoute, type MemberRouteDeps, serveProbing } from './member-routes.js'
+import { newPipeline, Peer, type PeerDeps } from './peer.js'
 import type { PeerTlsSource } from './peer-url.js'
 import type { Pipeline } from './pipeline.js'
-import { type RaftRouteParts, serveMessage, serveSnapshot, serveStream } from './raft-routes.js'
+import { type RaftRouteDeps, serveMessage, serveSnapshot, serveStream } from './raft-routes.js'
 import { PeerTraffic } from './traffic.js'
 import type { PeerHandlers, PeerTransport, SnapshotBody } from './transport.js'
 
@@ -37,7 +37,7 @@ const httpLimits = {
   requestTimeout: 0,
 }
 
-export interface PeerTransportParts {
+export interface PeerTransportDeps {
   localId: bigint
   clusterId: bigint
   /** Where this member is told to others to be. */
@@ -55,31 +55,31 @@ export interface PeerTransportParts {
 }
 
 export class HttpTransport implements PeerTransport {
-  readonly #parts: PeerTransportParts
-  readonly #peerParts: PeerParts
-  readonly #raftParts: RaftRouteParts
-  readonly #memberParts: MemberRouteParts
+  readonly #deps: PeerTransportDeps
+  readonly #peerDeps: PeerDeps
+  readonly #raftRouteDeps: RaftRouteDeps
+  readonly #memberRouteDeps: MemberRouteDeps
   readonly #peers = new Map<bigint, Peer>()
   readonly #remotes = new Map<bigint, Pipeline>()
   readonly #paused = new Set<bigint>()
   readonly #listeners: HttpListener[] = []
   /** Snapshots that are being sent or received: they hold files. */
-  readonly #working = new Set<Promise<void>>()
+  readonly #snapshotTransfers = new Set<Promise<void>>()
   #unreachable = new Set<bigint>()
   #isClosed = false
   #isRemoved = false
 
-  constructor(parts: PeerTransportParts) {
-    const { localId, clusterId, peerUrls, clock, log, handlers, isBackground = false } = parts
-    const { traffic = new PeerTraffic() } = parts
-    const identity = (): Identity => {
+  constructor(deps: PeerTransportDeps) {
+    const { localId, clusterId, peerUrls, clock, log, handlers, isBackground = false } = deps
+    const { traffic = new PeerTraffic() } = deps
+    const identity = (): PeerIdentity => {
       return { localId, clusterId, peerUrls, version: handlers.version().etcdserver }
     }
-    this.#parts = parts
-    this.#peerParts = {
+    this.#deps = deps
+    this.#peerDeps = {
       identity,
-      tls: parts.tls,
-      dialTimeoutMs: dialMarginMs + parts.electionTimeoutMs,
+      tls: deps.tls,
+      dialTimeoutMs: dialMarginMs + deps.electionTimeoutMs,
       isBackground,
       clock,
       log,
@@ -89,7 +89,7 @@ export class HttpTransport implements PeerTransport {
       onRemoved: () => this.#onRemoved(),
       traffic,
     }
-    this.#raftParts = {
+    this.#raftRouteDeps = {
       identity,
       clock,
       handlers,
@@ -98,20 +98,20 @@ export class HttpTransport implements PeerTransport {
       addRemote: (id, urls) => this.addRemote(id, urls),
       traffic,
     }
-    this.#memberParts = { clusterId, clock, handlers }
+    this.#memberRouteDeps = { clusterId, clock, handlers }
   }
 
   addPeer(id: bigint, urls: readonly string[]): void {
-    if (this.#isClosed || id === this.#parts.localId || this.#peers.has(id)) return
+    if (this.#isClosed || id === this.#deps.localId || this.#peers.has(id)) return
     // What a remote has under way goes on: nobody else answers the leader meanwhile.
     const remote = this.#remotes.get(id)
-    remote?.line.urls.update(urls)
+    remote?.context.urls.update(urls)
     this.#remotes.delete(id)
-    const pipeline = remote ?? newPipeline(id, urls, this.#peerParts)
-    const peer = new Peer(id, pipeline, this.#peerParts)
+    const pipeline = remote ?? newPipeline(id, urls, this.#peerDeps)
+    const peer = new Peer(id, pipeline, this.#peerDeps)
     this.#peers.set(id, peer)
     if (this.#paused.has(id)) peer.pause()
-    this.#parts.log.info('added peer', { 'remote-peer-id': memberHex(id), urls })
+    this.#deps.log.info('added peer', { 'remote-peer-id': formatMemberHex(id), urls })
   }
 
   updatePeer(id: bigint, urls: readonly string[]): void {
@@ -123,7 +123,7 @@ export class HttpTransport implements PeerTransport {
     if (peer === undefined) return
     this.#peers.delete(id)
     peer.close()
-    this.#parts.log.info('removed peer', { 'remote-peer-id': memberHex(id) })
+    this.#deps.log.info('removed peer', { 'remote-peer-id': formatMemberHex(id) })
   }
 
   removeAll(): void {
@@ -131,18 +131,18 @@ export class HttpTransport implements PeerTransport {
   }
 
   addRemote(id: bigint, urls: readonly string[]): void {
-    if (this.#isClosed || id === this.#parts.localId) return
+    if (this.#isClosed || id === this.#deps.localId) return
     if (this.#peers.has(id) || this.#remotes.has(id) || this.#remotes.size >= remotesMax) return
-    this.#remotes.set(id, newPipeline(id, urls, this.#peerParts))
+    this.#remotes.set(id, newPipeline(id, urls, this.#peerDeps))
   }
 
   send(messages: readonly Message[]): void {
     if (this.#isClosed) return
-    for (const message of lastAnswers(messages)) {
+    for (const message of coalesceAppendResponses(messages)) {
       const { to } = message
-      const way = this.#peers.get(to) ?? this.#remotes.get(to)
-      if (way === undefined) continue
-      if (this.#paused.has(to) || !way.send(message)) this.#reportUnreachable(to)
+      const destination = this.#peers.get(to) ?? this.#remotes.get(to)
+      if (destination === undefined) continue
+      if (this.#paused.has(to) || !destination.send(message)) this.#reportUnreachable(to)
     }
   }
 
@@ -150,28 +150,31 @@ export class HttpTransport implements PeerTransport {
     const { to } = message
     const peer = this.#paused.has(to) ? undefined : this.#peers.get(to)
     if (this.#isClosed || peer === undefined) this.#reportSnapshot(to, false)
-    else this.#own(peer.sendSnapshot(message, database))
+    else this.#trackTransfer(peer.sendSnapshot(message, database))
   }
 
   activeSince(id: bigint): number | undefined {
     return this.#peers.get(id)?.activeSinceMs
   }
 
-  async listen(at: ListenAt): Promise<{ port: number }> {
-    const { clock, log, isBackground = false } = this.#parts
-    const serve: RequestListener = (request, response) => {
+  async listen(address: ListenTarget): Promise<{ port: number }> {
+    const { clock, log, isBackground = false } = this.#deps
+    const onRequest: RequestListener = (request, response) => {
       const serving = this.#serve(request, response)
       // What others wait for ends with the member, after the transport.
-      if (request.url === '/raft/snapshot') this.#own(serving)
+      if (request.url === '/raft/snapshot') this.#trackTransfer(serving)
       else void serving
     }
     const onFailure = (error: Error, socket: Duplex) => {
       log.debug('peer connection failed', { error: error.message })
       socket.destroy()
     }
-    const listener = await listenHttp(at, {
-      ...{ clock, log, onRequest: serve, isForMembers: true },
-      http1: { ...httpLimits, onFailure },
+    const listener = await listenHttp(address, {
+      clock,
+      log,
+      onRequest,
+      isForMembers: true,
+      http1: { ...httpLimits, onClientError: onFailure },
       socket: { keepAlive: true, keepAliveInitialDelay: 30_000 },
     })
     if (isBackground) listener.unref()
@@ -194,11 +197,11 @@ export class HttpTransport implements PeerTransport {
     for (const remote of this.#remotes.values()) remote.close()
     this.#remotes.clear()
     await Promise.all(this.#listeners.splice(0).map((listener) => listener.close(0)))
-    await Promise.all(this.#working)
+    await Promise.all(this.#snapshotTransfers)
   }
 
   #receive(from: bigint, message: Message): void {
-    const { localId, handlers } = this.#parts
+    const { localId, handlers } = this.#deps
     if (this.#paused.has(from) || message.to !== localId) return
     handlers.step(message)
   }
@@ -208,9 +211,9 @@ export class HttpTransport implements PeerTransport {
       await this.#route(request, response)
     } catch (error) {
       const { message } = error as Error
-      this.#parts.log.warn('failed to answer a peer', { url: request.url, error: message })
+      this.#deps.log.warn('failed to answer a peer', { url: request.url, error: message })
       if (response.headersSent) response.destroy()
-      else refuseJson(response, 500, 'Internal Server Error')
+      else sendJsonError(response, 500, 'Internal Server Error')
     }
   }
 
@@ -219,13 +222,13 @@ export class HttpTransport implements PeerTransport {
     request.on('error', () => {})
     response.on('error', () => {})
     const path = (request.url ?? '').split('?', 1)[0] ?? ''
-    const route = memberRoute(path)
-    if (route !== undefined) await route(this.#memberParts, request, response)
-    else if (path === '/raft') await serveMessage(this.#raftParts, request, response)
-    else if (path === '/raft/snapshot') await serveSnapshot(this.#raftParts, request, response)
-    else if (path === '/raft/probing') serveProbing(this.#parts, response)
-    else if (path.startsWith('/raft/stream/')) serveStream(this.#raftParts, request, response)
-    else refuse(response, 404, '404 page not found')
+    const route = findMemberRoute(path)
+    if (route !== undefined) await route(this.#memberRouteDeps, request, response)
+    else if (path === '/raft') await serveMessage(this.#raftRouteDeps, request, response)
+    else if (path === '/raft/snapshot') await serveSnapshot(this.#raftRouteDeps, request, response)
+    else if (path === '/raft/probing') serveProbing(this.#deps, response)
+    else if (path.startsWith('/raft/stream/')) serveStream(this.#raftRouteDeps, request, response)
+    else sendError(response, 404, '404 page not found')
   }
 
   /** Together and later: whoever sends is in the middle of something. */
@@ -235,7 +238,7 @@ export class HttpTransport implements PeerTransport {
         const ids = this.#unreachable
         this.#unreachable = new Set()
         if (this.#isClosed) return
-        for (const one of ids) this.#parts.handlers.reportUnreachable(one)
+        for (const peerId of ids) this.#deps.handlers.reportUnreachable(peerId)
       })
     }
     this.#unreachable.add(id)
@@ -243,32 +246,33 @@ export class HttpTransport implements PeerTransport {
 
   #reportSnapshot(id: bigint, ok: boolean): void {
     queueMicrotask(() => {
-      if (!this.#isClosed) this.#parts.handlers.reportSnapshot(id, ok)
+      if (!this.#isClosed) this.#deps.handlers.reportSnapshot(id, ok)
     })
   }
 
   #onRemoved(): void {
     if (this.#isRemoved || this.#isClosed) return
     this.#isRemoved = true
-    this.#parts.log.warn('this member was removed from the cluster, as a peer says')
-    this.#parts.handlers.onRemoved()
+    this.#deps.log.warn('this member was removed from the cluster, as a peer says')
+    this.#deps.handlers.onRemoved()
   }
 
   /** `work` never rejects. */
-  #own(work: Promise<void>): void {
-    this.#working.add(work)
-    void work.finally(() => this.#working.delete(work))
+  #trackTransfer(transfer: Promise<void>): void {
+    this.#snapshotTransfers.add(transfer)
+    void transfer.finally(() => this.#snapshotTransfers.delete(transfer))
   }
 }
 
 /** Of the answers to appends, the last one to each member covers those before it. */
-function lastAnswers(messages: readonly Message[]): readonly Message[] {
-  const last = new Map<bigint, Message>()
+function coalesceAppendResponses(messages: readonly Message[]): readonly Message[] {
+  const lastByMember = new Map<bigint, Message>()
   for (const message of messages) {
-    if (message.type === MessageType.MsgAppResp) last.set(message.to, message)
+    if (message.type === MessageType.MsgAppResp) lastByMember.set(message.to, message)
   }
-  if (last.size === 0) return messages
+  if (lastByMember.size === 0) return messages
   return messages.filter(
-    (message) => message.type !== MessageType.MsgAppResp || last.get(message.to) === message,
+    (message) =>
+      message.type !== MessageType.MsgAppResp || lastByMember.get(message.to) === message,
   )
 }

@@ -2,11 +2,11 @@
 // of them. Members of other clusters and of versions too far apart are refused before anything
 // they send is read.
 import type { IncomingHttpHeaders } from 'node:http'
-import { memberHex } from '../../storage/schema.js'
+import { formatMemberHex } from '../../storage/schema.js'
 import { compareVersions } from '../membership/cluster-version.js'
 
 /** What a member says of itself. */
-export interface Identity {
+export interface PeerIdentity {
   readonly localId: bigint
   readonly clusterId: bigint
   /** Where this member is told to others to be. */
@@ -17,7 +17,7 @@ export interface Identity {
 /** Since 3.4 every version is content with peers that speak the protocol of 3.0. */
 const oldestPeerVersion = '3.0.0'
 /** What a member that does not say its version is taken for. */
-const unsaidVersion = '2.0.0'
+const defaultPeerVersion = '2.0.0'
 
 export const headerName = {
   clusterId: 'X-Etcd-Cluster-Id',
@@ -26,49 +26,50 @@ export const headerName = {
   to: 'X-Raft-To',
 } as const
 
-export const otherCluster = 'cluster ID mismatch'
+export const clusterIdMismatch = 'cluster ID mismatch'
 
-export function identityHeaders(identity: Identity): Record<string, string> {
+export function identityHeaders(identity: PeerIdentity): Record<string, string> {
   return {
-    [headerName.from]: memberHex(identity.localId),
+    [headerName.from]: formatMemberHex(identity.localId),
     [headerName.version]: identity.version,
     'X-Min-Cluster-Version': oldestPeerVersion,
-    [headerName.clusterId]: memberHex(identity.clusterId),
+    [headerName.clusterId]: formatMemberHex(identity.clusterId),
     'X-PeerURLs': identity.peerUrls.join(','),
   }
 }
 
 /** Why a member must not talk to this one; undefined: it may. */
-export function incompatibility(
+export function incompatibilityReason(
   headers: IncomingHttpHeaders,
-  { version, clusterId }: Identity,
+  { version, clusterId }: PeerIdentity,
 ): string | undefined {
-  const theirs = text(headers['x-server-version']) ?? unsaidVersion
-  const oldestForThem = text(headers['x-min-cluster-version']) ?? unsaidVersion
-  const isReadable = isVersion(theirs) && isVersion(oldestForThem)
+  const peerVersion = firstHeaderValue(headers['x-server-version']) ?? defaultPeerVersion
+  const peerMinVersion = firstHeaderValue(headers['x-min-cluster-version']) ?? defaultPeerVersion
+  const areVersionsValid = isVersion(peerVersion) && isVersion(peerMinVersion)
   if (
-    !isReadable ||
-    compareVersions(theirs, oldestPeerVersion) < 0 ||
-    compareVersions(oldestForThem, version) > 0
+    !areVersionsValid ||
+    compareVersions(peerVersion, oldestPeerVersion) < 0 ||
+    compareVersions(peerMinVersion, version) > 0
   ) {
     return 'incompatible version'
   }
-  const isSame = text(headers['x-etcd-cluster-id']) === memberHex(clusterId)
-  return isSame ? undefined : otherCluster
+  const isSameCluster =
+    firstHeaderValue(headers['x-etcd-cluster-id']) === formatMemberHex(clusterId)
+  return isSameCluster ? undefined : clusterIdMismatch
 }
 
 /** Outside of raft nobody has to say of which cluster he is. */
-export function isOfOther(clusterId: bigint, headers: IncomingHttpHeaders): boolean {
-  const theirs = text(headers['x-etcd-cluster-id'])
-  return theirs !== undefined && theirs !== memberHex(clusterId)
+export function isFromOtherCluster(clusterId: bigint, headers: IncomingHttpHeaders): boolean {
+  const peerClusterId = firstHeaderValue(headers['x-etcd-cluster-id'])
+  return peerClusterId !== undefined && peerClusterId !== formatMemberHex(clusterId)
 }
 
 /** The sender and where it says that it is; undefined when it does not say. */
-export function senderOf(
+export function parseSender(
   headers: IncomingHttpHeaders,
 ): { id: bigint; urls: readonly string[] } | undefined {
-  const id = parseId(text(headers['x-server-from']) ?? '')
-  const urls = text(headers['x-peerurls'])?.split(',') ?? []
+  const id = parseId(firstHeaderValue(headers['x-server-from']) ?? '')
+  const urls = firstHeaderValue(headers['x-peerurls'])?.split(',') ?? []
   return id === undefined ? undefined : { id, urls }
 }
 
@@ -81,5 +82,5 @@ export function parseId(hex: string): bigint | undefined {
 
 const isVersion = (version: string): boolean => /^\d{1,9}\.\d{1,9}\.\d{1,9}([-+].*)?$/.test(version)
 
-const text = (value: string | string[] | undefined): string | undefined =>
+const firstHeaderValue = (value: string | string[] | undefined): string | undefined =>
   Array.isArray(value) ? value[0] : value

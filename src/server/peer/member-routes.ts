@@ -6,22 +6,29 @@ import { parseJson } from '../../protocol/etcd/exact-json.js'
 import { LeaseInternalRequest, LeaseInternalResponse } from '../../protocol/etcd/gen/lease.js'
 import { LeaseKeepAliveRequest, LeaseKeepAliveResponse } from '../../protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
-import { encodeMember, type MemberRecord, memberHex } from '../../storage/schema.js'
-import { answer, answerJson, refuse, refuseJson, refuseMethod, wholeBody } from './answer.js'
-import { headerName, isOfOther, otherCluster } from './identity.js'
+import { encodeMember, formatMemberHex, type MemberRecord } from '../../storage/schema.js'
+import {
+  readWholeBody,
+  sendError,
+  sendJson,
+  sendJsonError,
+  sendMethodNotAllowed,
+  sendResponse,
+} from './http-io.js'
+import { clusterIdMismatch, headerName, isFromOtherCluster } from './identity.js'
 import type { PeerHandlers, PeerHashKv } from './transport.js'
 
 /** As etcd 3.7. Every question here is a few numbers. */
-const questionBytesMax = 64 * 1024
+const requestBytesMax = 64 * 1024
 
-export interface MemberRouteParts {
+export interface MemberRouteDeps {
   clusterId: bigint
   clock: Clock
   handlers: Omit<PeerHandlers, 'step' | 'receiveSnapshot'>
 }
 
-type Serve = (
-  parts: MemberRouteParts,
+type RouteHandler = (
+  deps: MemberRouteDeps,
   request: IncomingMessage,
   response: ServerResponse,
 ) => Promise<void> | void
@@ -30,27 +37,33 @@ interface MemberRoute {
   method: 'GET' | 'POST'
   /** What 405 says to be allowed. */
   allow?: 'GET' | 'POST'
-  isOfCluster: boolean
-  serve: Serve
+  sendsClusterId: boolean
+  serve: RouteHandler
 }
 
 export const promotePath = '/members/promote/'
 
-const leaseRoute = (serve: Serve): MemberRoute => ({ method: 'POST', isOfCluster: false, serve })
+const leaseRoute = (serve: RouteHandler): MemberRoute => ({
+  method: 'POST',
+  sendsClusterId: false,
+  serve,
+})
 
-function getRoute(serve: Serve, isOfCluster: boolean): MemberRoute {
-  return { method: 'GET', allow: 'GET', isOfCluster, serve }
+function getRoute(serve: RouteHandler, sendsClusterId: boolean): MemberRoute {
+  return { method: 'GET', allow: 'GET', sendsClusterId, serve }
 }
 
 /** Undefined: there is nothing at that path. */
-export function memberRoute(path: string): Serve | undefined {
+export function findMemberRoute(path: string): RouteHandler | undefined {
   const route = path.startsWith(promotePath) ? promoteRoute : routes.get(path)
   if (route === undefined) return undefined
-  return (parts, request, response) => {
-    if (request.method !== route.method) return refuseMethod(response, route.allow)
-    if (isOfOther(parts.clusterId, request.headers)) return refuse(response, 412, otherCluster)
-    if (route.isOfCluster) response.setHeader(headerName.clusterId, memberHex(parts.clusterId))
-    return route.serve(parts, request, response)
+  return (deps, request, response) => {
+    if (request.method !== route.method) return sendMethodNotAllowed(response, route.allow)
+    if (isFromOtherCluster(deps.clusterId, request.headers))
+      return sendError(response, 412, clusterIdMismatch)
+    if (route.sendsClusterId)
+      response.setHeader(headerName.clusterId, formatMemberHex(deps.clusterId))
+    return route.serve(deps, request, response)
   }
 }
 
@@ -58,40 +71,40 @@ export function memberRoute(path: string): Serve | undefined {
 export function serveProbing({ clock }: { clock: Clock }, response: ServerResponse): void {
   const now = new Date(clock.wall()).toISOString()
   const body = `{"OK":true,"Now":"${now}"}\n`
-  answer(response, 200, { type: 'text/plain; charset=utf-8', body })
+  sendResponse(response, 200, { type: 'text/plain; charset=utf-8', body })
 }
 
-function serveMembers({ handlers }: MemberRouteParts, _: unknown, response: ServerResponse): void {
-  answerJson(response, 200, `${memberList(handlers.members())}\n`)
+function serveMembers({ handlers }: MemberRouteDeps, _: unknown, response: ServerResponse): void {
+  sendJson(response, 200, `${memberListJson(handlers.members())}\n`)
 }
 
-function serveVersion({ handlers }: MemberRouteParts, _: unknown, response: ServerResponse): void {
+function serveVersion({ handlers }: MemberRouteDeps, _: unknown, response: ServerResponse): void {
   const { etcdserver, etcdcluster, storage } = handlers.version()
-  answerJson(response, 200, JSON.stringify({ etcdserver, etcdcluster, storage }))
+  sendJson(response, 200, JSON.stringify({ etcdserver, etcdcluster, storage }))
 }
 
 function serveDowngradeEnabled(
-  { handlers }: MemberRouteParts,
+  { handlers }: MemberRouteDeps,
   _: unknown,
   response: ServerResponse,
 ): void {
   const body = String(handlers.isDowngradeEnabled())
-  answer(response, 200, { type: 'text/plain; charset=utf-8', body })
+  sendResponse(response, 200, { type: 'text/plain; charset=utf-8', body })
 }
 
-const servePromotion: Serve = async ({ handlers }, request, response) => {
-  const text = (request.url ?? '').slice(promotePath.length)
-  const id = /^\d{1,20}$/.test(text) ? BigInt(text) : undefined
+const servePromotion: RouteHandler = async ({ handlers }, request, response) => {
+  const idText = (request.url ?? '').slice(promotePath.length)
+  const id = /^\d{1,20}$/.test(idText) ? BigInt(idText) : undefined
   if (id === undefined || id >= 2n ** 64n) {
-    return refuse(response, 404, `member ${text} not found in cluster`)
+    return sendError(response, 404, `member ${idText} not found in cluster`)
   }
   try {
     const members = await handlers.promote(id)
-    answerJson(response, 200, `${memberList(members)}\n`)
+    sendJson(response, 200, `${memberListJson(members)}\n`)
   } catch (error) {
-    const known = promotionErrors.find(({ code }) => isCode(error, code))
-    if (known === undefined) refuseJson(response, 500, 'Internal Server Error')
-    else refuse(response, known.status, known.text)
+    const knownError = promotionErrors.find(({ code }) => hasErrorCode(error, code))
+    if (knownError === undefined) sendJsonError(response, 500, 'Internal Server Error')
+    else sendError(response, knownError.status, knownError.text)
   }
 }
 
@@ -110,19 +123,19 @@ export const promotionErrors = [
   },
 ] as const
 
-const serveHashKv: Serve = async ({ handlers, clock, clusterId }, request, response) => {
-  const body = await wholeBody(request, clock, questionBytesMax)
-  if (body === undefined) return refuse(response, 400, 'error reading body')
-  const question = parseJson(body.toString())
-  const revision = question instanceof Map ? (question.get('revision') ?? 0n) : undefined
-  if (typeof revision !== 'bigint') return refuse(response, 400, 'error unmarshalling request')
+const serveHashKv: RouteHandler = async ({ handlers, clock, clusterId }, request, response) => {
+  const body = await readWholeBody(request, clock, requestBytesMax)
+  if (body === undefined) return sendError(response, 400, 'error reading body')
+  const params = parseJson(body.toString())
+  const revision = params instanceof Map ? (params.get('revision') ?? 0n) : undefined
+  if (typeof revision !== 'bigint') return sendError(response, 400, 'error unmarshalling request')
   try {
-    const answered = hashJson(await handlers.hashKv(Number(revision)))
-    response.setHeader(headerName.clusterId, memberHex(clusterId))
-    answerJson(response, 200, answered)
+    const responseJson = hashJson(await handlers.hashKv(Number(revision)))
+    response.setHeader(headerName.clusterId, formatMemberHex(clusterId))
+    sendJson(response, 200, responseJson)
   } catch (error) {
     if (!(error instanceof EtcdError)) throw error
-    refuse(response, 400, error.message.replace(/^etcdserver: /, ''))
+    sendError(response, 400, error.message.replace(/^etcdserver: /, ''))
   }
 }
 
@@ -144,22 +157,22 @@ function hashJson(result: PeerHashKv): string {
   return JSON.stringify(json)
 }
 
-const serveRenewal: Serve = async ({ handlers, clock }, request, response) => {
-  const question = await readQuestion(request, response, clock, LeaseKeepAliveRequest)
-  if (question === undefined) return
-  await answerLease(response, async () => {
-    const ttl = await handlers.renewLease(BigInt(question.ID))
+const serveRenewal: RouteHandler = async ({ handlers, clock }, request, response) => {
+  const params = await readProtobufRequest(request, response, clock, LeaseKeepAliveRequest)
+  if (params === undefined) return
+  await sendLeaseResponse(response, async () => {
+    const ttl = await handlers.renewLease(BigInt(params.ID))
     if (ttl === undefined) return undefined
-    const fields = { header: undefined, ID: question.ID, TTL: String(ttl) }
+    const fields = { header: undefined, ID: params.ID, TTL: String(ttl) }
     return LeaseKeepAliveResponse.encode(fields).finish()
   })
 }
 
-const serveTimeToLive: Serve = async ({ handlers, clock }, request, response) => {
-  const question = await readQuestion(request, response, clock, LeaseInternalRequest)
-  if (question === undefined) return
-  const { ID = '0', keys = false } = question.LeaseTimeToLiveRequest ?? {}
-  await answerLease(response, async () => {
+const serveTimeToLive: RouteHandler = async ({ handlers, clock }, request, response) => {
+  const params = await readProtobufRequest(request, response, clock, LeaseInternalRequest)
+  if (params === undefined) return
+  const { ID = '0', keys = false } = params.LeaseTimeToLiveRequest ?? {}
+  await sendLeaseResponse(response, async () => {
     const lease = await handlers.leaseTimeToLive(BigInt(ID), keys)
     if (lease === undefined) return undefined
     // The member that asks fills in the rest, an etcd too.
@@ -178,43 +191,46 @@ const serveTimeToLive: Serve = async ({ handlers, clock }, request, response) =>
 }
 
 /** Undefined: there was no question, and the answer says so. */
-async function readQuestion<T>(
+async function readProtobufRequest<T>(
   request: IncomingMessage,
   response: ServerResponse,
   clock: Clock,
   codec: { decode(bytes: Buffer): T },
 ): Promise<T | undefined> {
-  const body = await wholeBody(request, clock, questionBytesMax)
+  const body = await readWholeBody(request, clock, requestBytesMax)
   try {
     if (body !== undefined) return codec.decode(body)
-    refuse(response, 400, 'error reading body')
+    sendError(response, 400, 'error reading body')
   } catch {
-    refuse(response, 400, 'error unmarshalling request')
+    sendError(response, 400, 'error unmarshalling request')
   }
   return undefined
 }
 
-async function answerLease(response: ServerResponse, ask: () => Promise<Uint8Array | undefined>) {
+async function sendLeaseResponse(
+  response: ServerResponse,
+  getBody: () => Promise<Uint8Array | undefined>,
+) {
   let body: Uint8Array | undefined
   try {
-    body = await ask()
+    body = await getBody()
   } catch (error) {
-    if (isCode(error, 'timeoutWaitAppliedIndex')) {
+    if (hasErrorCode(error, 'timeoutWaitAppliedIndex')) {
       const text = 'waiting for node to catch up its applied index has timed out'
-      return refuse(response, 408, text)
+      return sendError(response, 408, text)
     }
-    if (isCode(error, 'leaseNotFound')) return refuse(response, 404, 'lease not found')
-    const isElsewhere = isCode(error, 'notLeader')
-    return refuse(response, 400, isElsewhere ? 'not a primary lessor' : (error as Error).message)
+    if (hasErrorCode(error, 'leaseNotFound')) return sendError(response, 404, 'lease not found')
+    const isNotLeader = hasErrorCode(error, 'notLeader')
+    return sendError(response, 400, isNotLeader ? 'not a primary lessor' : (error as Error).message)
   }
-  if (body === undefined) refuse(response, 404, 'lease not found')
-  else answer(response, 200, { type: 'application/protobuf', body })
+  if (body === undefined) sendError(response, 404, 'lease not found')
+  else sendResponse(response, 200, { type: 'application/protobuf', body })
 }
 
-const memberList = (members: readonly MemberRecord[]): string =>
+const memberListJson = (members: readonly MemberRecord[]): string =>
   `[${members.map((member) => encodeMember(member)).join(',')}]`
 
-const isCode = (error: unknown, code: EtcdError['code']): boolean =>
+const hasErrorCode = (error: unknown, code: EtcdError['code']): boolean =>
   error instanceof EtcdError && error.code === code
 
 const routes: ReadonlyMap<string, MemberRoute> = new Map([
@@ -229,6 +245,6 @@ const routes: ReadonlyMap<string, MemberRoute> = new Map([
 const promoteRoute: MemberRoute = {
   method: 'POST',
   allow: 'POST',
-  isOfCluster: true,
+  sendsClusterId: true,
   serve: servePromotion,
 }

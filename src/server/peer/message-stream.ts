@@ -7,7 +7,7 @@
 // sign of life that never reaches raft.
 import { Entry, Message, MessageType, Snapshot } from '../../protocol/etcd/gen/raft.js'
 import { encodeUint64 } from '../../storage/schema.js'
-import { prefixRoomBytes, writeEntryHead } from '../../storage/wal/record.js'
+import { entryHeaderBytesMax, writeEntryHeader } from '../../storage/wal/record.js'
 
 /** Turns messages into the bytes of one stream; what it writes may depend on what it wrote. */
 export interface StreamEncoder {
@@ -17,11 +17,11 @@ export interface StreamEncoder {
   readonly heartbeat: Uint8Array
 }
 
-const noSnapshot = Snapshot.fromPartial({ metadata: { conf_state: {} } })
+const emptySnapshot = Snapshot.fromPartial({ metadata: { conf_state: {} } })
 
 /** A message as it stands alone, in the body of a POST. */
 export function encodeMessage(message: Message): Uint8Array {
-  const snapshot = message.snapshot ?? noSnapshot
+  const snapshot = message.snapshot ?? emptySnapshot
   return Message.encode({ ...message, snapshot }).finish()
 }
 
@@ -32,7 +32,7 @@ export function decodeMessage(bytes: Buffer): Message {
   return message
 }
 
-export function framed(message: Message): Uint8Array[] {
+export function encodeFramed(message: Message): Uint8Array[] {
   const bytes = encodeMessage(message)
   return [encodeUint64(bytes.length), bytes]
 }
@@ -43,13 +43,13 @@ const isLinkHeartbeat = ({ type, from, to }: Message): boolean =>
   type === MessageType.MsgHeartbeat && from === 0n && to === 0n
 
 export function newMessageEncoder(): StreamEncoder {
-  return { encode: framed, heartbeat: Buffer.concat(framed(linkHeartbeat)) }
+  return { encode: encodeFramed, heartbeat: Buffer.concat(encodeFramed(linkHeartbeat)) }
 }
 
 /** @throws on bytes that are no message: nothing after them can be read either */
 export function* parseMessages(onMessage: (message: Message) => void): ByteParser {
   for (;;) {
-    const message = decodeMessage(yield* lengthPrefixed(itemBytesMax))
+    const message = decodeMessage(yield* readLengthPrefixed(itemBytesMax))
     if (!isLinkHeartbeat(message)) onMessage(message)
   }
 }
@@ -67,69 +67,69 @@ export type ByteParser = Generator<number, void, Buffer>
 export class ByteFeed {
   readonly #parser: ByteParser
   /** What no item has used yet begins in the first of them, at #from. */
-  #pieces: Buffer[] = []
-  #from = 0
+  #chunks: Buffer[] = []
+  #offset = 0
   /** Of all that no item has used. */
-  #size = 0
-  #wanted: number
+  #bufferedBytes = 0
+  #neededBytes: number
   /** The parser has ended: what was left over is in rest(). */
   isDone: boolean
 
   constructor(parser: ByteParser) {
     this.#parser = parser
     const { value, done } = parser.next()
-    this.#wanted = value ?? 0
+    this.#neededBytes = value ?? 0
     this.isDone = done === true
   }
 
   /** Throws what the parser throws; nothing may be pushed after that. */
   push(bytes: Buffer): void {
-    this.#pieces.push(bytes)
-    this.#size += bytes.length
-    while (!this.isDone && this.#size >= this.#wanted) {
-      const { value, done } = this.#parser.next(this.#take(this.#wanted))
-      this.#wanted = value ?? 0
+    this.#chunks.push(bytes)
+    this.#bufferedBytes += bytes.length
+    while (!this.isDone && this.#bufferedBytes >= this.#neededBytes) {
+      const { value, done } = this.#parser.next(this.#take(this.#neededBytes))
+      this.#neededBytes = value ?? 0
       this.isDone = done === true
     }
   }
 
   /** Takes what no item has used yet. */
   rest(): Buffer {
-    return this.#take(this.#size)
+    return this.#take(this.#bufferedBytes)
   }
 
   #take(count: number): Buffer {
-    let [first = noBytes] = this.#pieces
-    if (first.length - this.#from < count) {
+    let [first = noBytes] = this.#chunks
+    if (first.length - this.#offset < count) {
       // Joined once when all of it is there: a long item costs one copy.
-      first = Buffer.concat([first.subarray(this.#from), ...this.#pieces.slice(1)])
-      this.#pieces = [first]
-      this.#from = 0
+      first = Buffer.concat([first.subarray(this.#offset), ...this.#chunks.slice(1)])
+      this.#chunks = [first]
+      this.#offset = 0
     }
-    const from = this.#from
-    this.#from += count
-    this.#size -= count
-    const taken = first.subarray(from, this.#from)
-    if (this.#from === first.length) {
-      this.#pieces.shift()
-      this.#from = 0
+    const start = this.#offset
+    this.#offset += count
+    this.#bufferedBytes -= count
+    const result = first.subarray(start, this.#offset)
+    if (this.#offset === first.length) {
+      this.#chunks.shift()
+      this.#offset = 0
     }
-    return taken
+    return result
   }
 }
 
 const noBytes = Buffer.alloc(0)
 
 /** A big-endian number of eight bytes. @throws when it is more than `max` */
-function uint64At(bytes: Buffer, at: number, max: number): number {
-  const value = bytes.readUInt32BE(at) * 2 ** 32 + bytes.readUInt32BE(at + 4)
+function readUint64(bytes: Buffer, offset: number, max: number): number {
+  const value = bytes.readUInt32BE(offset) * 2 ** 32 + bytes.readUInt32BE(offset + 4)
   if (value > max) throw new Error(`${value} exceeds the limit of ${max}`)
   return value
 }
 
 /** Bytes behind their length. */
-export function* lengthPrefixed(max: number): Generator<number, Buffer, Buffer> {
-  return yield uint64At(yield 8, 0, max)
+export function* readLengthPrefixed(max: number): Generator<number, Buffer, Buffer> {
+  return yield readUint64(yield 8, 0, max)
 }
 
 // The stream that carries a leader's appends alone ("msgappv2" in etcd's logs).
@@ -144,7 +144,7 @@ export function* lengthPrefixed(max: number): Generator<number, Buffer, Buffer> 
 // after an error only a new one helps.
 
 const itemType = { heartbeat: 0, entries: 1, message: 2 } as const
-const messageHead = Buffer.from([itemType.message])
+const messageItemHeader = Buffer.from([itemType.message])
 
 /** More entries than fit into one append, each of which has a dozen bytes at the least. */
 const entriesMax = 1024 * 1024
@@ -156,50 +156,50 @@ export function newAppendEncoder(): StreamEncoder {
     heartbeat: Buffer.from([itemType.heartbeat]),
     encode(message) {
       const { entries } = message
-      const goesOn =
+      const isContinuation =
         message.index === index && message.logTerm === term && message.term === message.logTerm
-      if (!goesOn) {
+      if (!isContinuation) {
         term = message.term
         index = entries.at(-1)?.Index ?? message.index
-        return [messageHead, ...framed(message)]
+        return [messageItemHeader, ...encodeFramed(message)]
       }
       index += entries.length
-      return [entriesItem(message)]
+      return [encodeEntriesItem(message)]
     },
   }
 }
 
 /** Written by hand, because every write to the store passes through, once for each follower. */
-function entriesItem({ entries, commit }: Message): Buffer {
+function encodeEntriesItem({ entries, commit }: Message): Buffer {
   let sizeMax = 1 + 8 + 8
-  for (const { Data } of entries) sizeMax += 8 + prefixRoomBytes + (Data?.length ?? 0)
+  for (const { Data } of entries) sizeMax += 8 + entryHeaderBytesMax + (Data?.length ?? 0)
   const item = Buffer.allocUnsafe(sizeMax)
   item[0] = itemType.entries
-  let at = writeUint64(item, 1, entries.length)
+  let offset = writeUint64(item, 1, entries.length)
   for (const entry of entries) {
-    const dataAt = writeEntryHead(item, at + 8, entry)
-    if (entry.Data !== undefined) item.set(entry.Data, dataAt)
-    const end = dataAt + (entry.Data?.length ?? 0)
-    writeUint64(item, at, end - at - 8)
-    at = end
+    const dataOffset = writeEntryHeader(item, offset + 8, entry)
+    if (entry.Data !== undefined) item.set(entry.Data, dataOffset)
+    const end = dataOffset + (entry.Data?.length ?? 0)
+    writeUint64(item, offset, end - offset - 8)
+    offset = end
   }
-  return item.subarray(0, writeUint64(item, at, commit))
+  return item.subarray(0, writeUint64(item, offset, commit))
 }
 
 /** Returns the offset behind it. */
-function writeUint64(into: Buffer, at: number, value: number): number {
-  into.writeUInt32BE(Math.floor(value / 2 ** 32), at)
-  return into.writeUInt32BE(value >>> 0, at + 4)
+function writeUint64(target: Buffer, offset: number, value: number): number {
+  target.writeUInt32BE(Math.floor(value / 2 ** 32), offset)
+  return target.writeUInt32BE(value >>> 0, offset + 4)
 }
 
 /** The two ends of a connection, as seen from the reader; items of type 1 do not name them. */
-interface Ends {
+interface StreamEnds {
   from: bigint
   to: bigint
 }
 
 /** @throws on bytes that are no item: nothing after them can be read either */
-export function* parseAppends(ends: Ends, onMessage: (message: Message) => void): ByteParser {
+export function* parseAppends(ends: StreamEnds, onMessage: (message: Message) => void): ByteParser {
   let term = 0
   let index = 0
   for (;;) {
@@ -207,21 +207,29 @@ export function* parseAppends(ends: Ends, onMessage: (message: Message) => void)
     if (type === itemType.heartbeat) continue
     if (type === itemType.entries) {
       const entries: Entry[] = []
-      let left = uint64At(yield 8, 0, entriesMax)
-      let room = itemBytesMax
+      let remainingCount = readUint64(yield 8, 0, entriesMax)
+      let remainingBytes = itemBytesMax
       // Before each entry stands its size, and behind the last one the commit index: each is asked
       // for together with what stands before it, because to ask takes longer than to read.
-      let next = uint64At(yield 8, 0, left > 0 ? room : Number.MAX_SAFE_INTEGER)
-      while (left-- > 0) {
-        const bytes = yield next + 8
-        room -= next
-        entries.push(Entry.decode(bytes, next))
-        next = uint64At(bytes, next, left > 0 ? room : Number.MAX_SAFE_INTEGER)
+      let sizeOrCommit = readUint64(
+        yield 8,
+        0,
+        remainingCount > 0 ? remainingBytes : Number.MAX_SAFE_INTEGER,
+      )
+      while (remainingCount-- > 0) {
+        const bytes = yield sizeOrCommit + 8
+        remainingBytes -= sizeOrCommit
+        entries.push(Entry.decode(bytes, sizeOrCommit))
+        sizeOrCommit = readUint64(
+          bytes,
+          sizeOrCommit,
+          remainingCount > 0 ? remainingBytes : Number.MAX_SAFE_INTEGER,
+        )
       }
-      onMessage(append(ends, { term, index, entries, commit: next }))
+      onMessage(newAppendMessage(ends, { term, index, entries, commit: sizeOrCommit }))
       index += entries.length
     } else if (type === itemType.message) {
-      const message = decodeMessage(yield* lengthPrefixed(itemBytesMax))
+      const message = decodeMessage(yield* readLengthPrefixed(itemBytesMax))
       term = message.term
       index = message.entries.at(-1)?.Index ?? message.index
       onMessage(message)
@@ -231,8 +239,8 @@ export function* parseAppends(ends: Ends, onMessage: (message: Message) => void)
   }
 }
 
-function append(
-  { from, to }: Ends,
+function newAppendMessage(
+  { from, to }: StreamEnds,
   { term, index, entries, commit }: Pick<Message, 'term' | 'index' | 'entries' | 'commit'>,
 ): Message {
   return {

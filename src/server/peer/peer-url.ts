@@ -3,7 +3,7 @@
 import { X509Certificate } from 'node:crypto'
 import type { RequestOptions } from 'node:https'
 import { checkServerIdentity } from 'node:tls'
-import { type MemberUrl, memberUrl } from '../../protocol/etcd/member-url.js'
+import { type MemberUrl, parseMemberUrl } from '../../protocol/etcd/member-url.js'
 import type { TlsOptions } from '../../protocol/grpc/address.js'
 
 /** How this member proves itself to others and checks them; for http URLs it means nothing. */
@@ -15,7 +15,7 @@ export interface PeerTls extends TlsOptions {
 /** A function tells what holds now: certificates are renewed while the member runs. */
 export type PeerTlsSource = PeerTls | (() => PeerTls)
 
-export interface Target {
+export interface RequestTarget {
   isTls: boolean
   options: RequestOptions
 }
@@ -24,22 +24,22 @@ export interface Target {
 export function requestTarget(
   url: string,
   path: string,
-  source: PeerTlsSource | undefined,
-): Target {
-  const { scheme, host, port } = placeOf(url)
+  tlsSource: PeerTlsSource | undefined,
+): RequestTarget {
+  const { scheme, host, port } = parsePeerUrl(url)
   const isTls = scheme === 'https' || scheme === 'unixs'
-  const where = scheme.startsWith('unix')
+  const address = scheme.startsWith('unix')
     ? { socketPath: url.replace(/^unixs?:\/\//, '') }
     : { hostname: host, port: port || (isTls ? 443 : 80) }
-  if (!isTls) return { isTls, options: { ...where, path } }
-  const tls = typeof source === 'function' ? source() : source
-  return { isTls, options: { ...where, path, ...tlsOptions(tls ?? {}) } }
+  if (!isTls) return { isTls, options: { ...address, path } }
+  const tls = typeof tlsSource === 'function' ? tlsSource() : tlsSource
+  return { isTls, options: { ...address, path, ...tlsOptions(tls ?? {}) } }
 }
 
 /** Data from before URLs were checked may have one with a path, or without a port. */
-function placeOf(url: string): Omit<MemberUrl, 'text'> {
+function parsePeerUrl(url: string): Omit<MemberUrl, 'text'> {
   try {
-    return memberUrl(url)
+    return parseMemberUrl(url)
   } catch {
     const { protocol, hostname, port } = new URL(url)
     const scheme = protocol === 'https:' ? 'https' : 'http'
@@ -58,8 +58,11 @@ function tlsOptions(tls: PeerTls): RequestOptions {
     minVersion: 'TLSv1.2',
     ...(problem && {
       checkServerIdentity: (host, certificate) => {
-        const text = problem(new X509Certificate(certificate.raw))
-        return checkServerIdentity(host, certificate) ?? (text ? new Error(text) : undefined)
+        const rejectionReason = problem(new X509Certificate(certificate.raw))
+        return (
+          checkServerIdentity(host, certificate) ??
+          (rejectionReason ? new Error(rejectionReason) : undefined)
+        )
       },
     }),
   }
@@ -67,7 +70,7 @@ function tlsOptions(tls: PeerTls): RequestOptions {
 
 export class UrlPicker {
   #urls: readonly string[]
-  #at = 0
+  #index = 0
 
   /** At least one. */
   constructor(urls: readonly string[]) {
@@ -76,15 +79,15 @@ export class UrlPicker {
 
   update(urls: readonly string[]): void {
     this.#urls = urls
-    this.#at = 0
+    this.#index = 0
   }
 
   pick(): string {
-    return this.#urls[this.#at] ?? ''
+    return this.#urls[this.#index] ?? ''
   }
 
   /** Several requests may fail at once at the same URL: only the first moves on. */
-  failed(url: string): void {
-    if (this.pick() === url) this.#at = (this.#at + 1) % this.#urls.length
+  reportFailure(url: string): void {
+    if (this.pick() === url) this.#index = (this.#index + 1) % this.#urls.length
   }
 }

@@ -7,7 +7,7 @@
 //     a snapshot        a request of its own (snapshot-sender.ts)
 import type { ServerResponse } from 'node:http'
 import { type Message, MessageType } from '../../protocol/etcd/gen/raft.js'
-import { memberHex } from '../../storage/schema.js'
+import { formatMemberHex } from '../../storage/schema.js'
 import {
   newAppendEncoder,
   newMessageEncoder,
@@ -15,20 +15,20 @@ import {
   parseMessages,
 } from './message-stream.js'
 import { UrlPicker } from './peer-url.js'
-import { type PeerLine, Pipeline } from './pipeline.js'
+import { type PeerContext, Pipeline } from './pipeline.js'
 import { Prober } from './prober.js'
 import { SnapshotSender } from './snapshot-sender.js'
 import { type StreamKind, StreamReader } from './stream-reader.js'
 import { StreamWriter } from './stream-writer.js'
-import type { PeerFigures, PeerTraffic } from './traffic.js'
+import type { PeerMetrics, PeerTraffic } from './traffic.js'
 import type { SnapshotBody } from './transport.js'
 
 /** etcd's words: scripts that wait for a cluster to stand look for them in its log. */
-const establishedStream = 'established TCP streaming connection with remote peer'
-const lostStream = 'lost TCP streaming connection with remote peer'
+const streamEstablishedMessage = 'established TCP streaming connection with remote peer'
+const streamLostMessage = 'lost TCP streaming connection with remote peer'
 
 /** What every peer needs alike. */
-export interface PeerParts extends Omit<PeerLine, 'peerId' | 'urls' | 'figures'> {
+export interface PeerDeps extends Omit<PeerContext, 'peerId' | 'urls' | 'metrics'> {
   onMessage(from: bigint, message: Message): void
   onUnreachable(id: bigint): void
   onSnapshotDone(id: bigint, ok: boolean): void
@@ -36,15 +36,20 @@ export interface PeerParts extends Omit<PeerLine, 'peerId' | 'urls' | 'figures'>
 }
 
 /** A way to one that may be no member yet; a peer takes it over. */
-export function newPipeline(id: bigint, urls: readonly string[], parts: PeerParts): Pipeline {
-  const line = { ...parts, peerId: id, urls: new UrlPicker(urls), figures: parts.traffic.of(id) }
-  return new Pipeline(line, () => parts.onUnreachable(id))
+export function newPipeline(id: bigint, urls: readonly string[], deps: PeerDeps): Pipeline {
+  const context = {
+    ...deps,
+    peerId: id,
+    urls: new UrlPicker(urls),
+    metrics: deps.traffic.forPeer(id),
+  }
+  return new Pipeline(context, () => deps.onUnreachable(id))
 }
 
 export class Peer {
   readonly #id: bigint
-  readonly #parts: PeerParts
-  readonly #figures: PeerFigures
+  readonly #deps: PeerDeps
+  readonly #metrics: PeerMetrics
   readonly #pipeline: Pipeline
   readonly #snapshots: SnapshotSender
   readonly #prober: Prober
@@ -54,30 +59,30 @@ export class Peer {
   /** Clock time since when messages go both ways; undefined while they do not. */
   activeSinceMs: number | undefined
 
-  constructor(id: bigint, pipeline: Pipeline, parts: PeerParts) {
+  constructor(id: bigint, pipeline: Pipeline, deps: PeerDeps) {
     this.#id = id
-    this.#parts = parts
+    this.#deps = deps
     this.#pipeline = pipeline
-    const { line, agents } = pipeline
-    this.#figures = line.figures
-    this.#snapshots = new SnapshotSender(line, (ok) => parts.onSnapshotDone(id, ok))
-    this.#prober = new Prober(line, agents)
+    const { context, agents } = pipeline
+    this.#metrics = context.metrics
+    this.#snapshots = new SnapshotSender(context, (ok) => deps.onSnapshotDone(id, ok))
+    this.#prober = new Prober(context, agents)
     this.#readers = [this.#newReader('message'), this.#newReader('msgapp')]
     for (const reader of this.#readers) reader.start()
   }
 
   updateUrls(urls: readonly string[]): void {
-    this.#pipeline.line.urls.update(urls)
+    this.#pipeline.context.urls.update(urls)
   }
 
   /** False: dropped, because too many wait already. */
   send(message: Message): boolean {
     const isAppend = message.type === MessageType.MsgApp
-    const appends = isAppend ? this.#writers.get('msgapp') : undefined
-    const way = appends ?? this.#writers.get('message') ?? this.#pipeline
-    const isTaken = way.send(message)
-    if (!isTaken) this.#figures.sentFailures++
-    return isTaken
+    const appendWriter = isAppend ? this.#writers.get('msgapp') : undefined
+    const sender = appendWriter ?? this.#writers.get('message') ?? this.#pipeline
+    const isQueued = sender.send(message)
+    if (!isQueued) this.#metrics.sentFailures++
+    return isQueued
   }
 
   /** Never rejects: how it went is told to onSnapshotDone. */
@@ -87,27 +92,30 @@ export class Peer {
 
   /** The peer has dialled: the response that it waits for becomes a stream, the newest one wins. */
   attach(kind: StreamKind, response: ServerResponse): void {
-    const { clock, log } = this.#parts
+    const { clock, log } = this.#deps
     this.#writers.get(kind)?.end()
     const writer = new StreamWriter({
       response,
       encoder: kind === 'message' ? newMessageEncoder() : newAppendEncoder(),
       clock,
       onSent: (bytes) => {
-        this.#figures.sentBytes += bytes
+        this.#metrics.sentBytes += bytes
       },
       onLost: (lostCount) => {
-        this.#figures.sentFailures += lostCount
+        this.#metrics.sentFailures += lostCount
         if (this.#writers.get(kind) !== writer) return
         this.#writers.delete(kind)
-        log.warn(lostStream, { ...this.#fields(kind, 'writer'), 'lost-messages': lostCount })
-        this.#noteActivity()
-        this.#parts.onUnreachable(this.#id)
+        log.warn(streamLostMessage, {
+          ...this.#logFields(kind, 'writer'),
+          'lost-messages': lostCount,
+        })
+        this.#updateActivity()
+        this.#deps.onUnreachable(this.#id)
       },
     })
     this.#writers.set(kind, writer)
-    log.info(establishedStream, this.#fields(kind, 'writer'))
-    this.#noteActivity()
+    log.info(streamEstablishedMessage, this.#logFields(kind, 'writer'))
+    this.#updateActivity()
   }
 
   /** As if the network between had failed, until resume(). */
@@ -131,36 +139,36 @@ export class Peer {
   }
 
   #newReader(kind: StreamKind): StreamReader {
-    const { identity, log, onMessage } = this.#parts
+    const { identity, log, onMessage } = this.#deps
     const ends = () => ({ from: this.#id, to: identity().localId })
     const deliver = (message: Message) => onMessage(this.#id, message)
-    const note = (isUp: boolean) => {
-      log.info(isUp ? establishedStream : lostStream, this.#fields(kind, 'reader'))
+    const onStateChange = (isUp: boolean) => {
+      log.info(isUp ? streamEstablishedMessage : streamLostMessage, this.#logFields(kind, 'reader'))
       if (kind !== 'message') return
       this.#isReading = isUp
-      this.#noteActivity()
-      if (isUp) this.#snapshots.peerBack()
-      else this.#snapshots.peerLost()
+      this.#updateActivity()
+      if (isUp) this.#snapshots.onPeerReconnected()
+      else this.#snapshots.onPeerLost()
     }
     return new StreamReader({
-      ...this.#pipeline.line,
+      ...this.#pipeline.context,
       kind,
       newParser: () =>
         kind === 'message' ? parseMessages(deliver) : parseAppends(ends(), deliver),
-      onUp: () => note(true),
-      onDown: () => note(false),
+      onUp: () => onStateChange(true),
+      onDown: () => onStateChange(false),
     })
   }
 
   /** The streams for messages count: they carry everything. */
-  #noteActivity(): void {
+  #updateActivity(): void {
     const isActive = this.#isReading && this.#writers.has('message')
-    this.#figures.setActive(isActive)
+    this.#metrics.setActive(isActive)
     if (!isActive) this.activeSinceMs = undefined
-    else this.activeSinceMs ??= this.#parts.clock.now()
+    else this.activeSinceMs ??= this.#deps.clock.now()
   }
 
-  #fields(kind: StreamKind, end: 'reader' | 'writer') {
-    return { 'remote-peer-id': memberHex(this.#id), [`stream-${end}-type`]: kind }
+  #logFields(kind: StreamKind, side: 'reader' | 'writer') {
+    return { 'remote-peer-id': formatMemberHex(this.#id), [`stream-${side}-type`]: kind }
   }
 }

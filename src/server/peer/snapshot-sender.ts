@@ -6,33 +6,33 @@
 // the cut, while the peer is back and waits. So a transfer that stood still from the moment when
 // the streams of the peer broke until they are up again is ended, and raft begins another one.
 import type { Message } from '../../protocol/etcd/gen/raft.js'
-import { memberHex } from '../../storage/schema.js'
+import { formatMemberHex } from '../../storage/schema.js'
 import { identityHeaders } from './identity.js'
-import { framed } from './message-stream.js'
-import type { PeerLine } from './pipeline.js'
-import { exchange } from './post.js'
+import { encodeFramed } from './message-stream.js'
+import type { PeerContext } from './pipeline.js'
+import { sendRequest } from './request.js'
 import type { SnapshotBody } from './transport.js'
 
 /** As etcd's limit for a whole request: a peer that syncs a large file says nothing meanwhile. */
 const snapshotIdleMs = 5 * 60 * 1000
 /** For a peer that is back to go on by itself: it may only have been busy. */
-const resumeMs = 500
+const resumeGraceMs = 500
 
 export class SnapshotSender {
-  readonly #line: PeerLine
+  readonly #context: PeerContext
   readonly #onDone: (ok: boolean) => void
   #abort: AbortController | undefined
   /** Nothing of it has moved since the peer was last heard. */
-  #isInDoubt = false
+  #mayBeStalled = false
 
-  constructor(line: PeerLine, onDone: (ok: boolean) => void) {
-    this.#line = line
+  constructor(context: PeerContext, onDone: (ok: boolean) => void) {
+    this.#context = context
     this.#onDone = onDone
   }
 
   /** Never rejects: how it went is told to onDone. */
   async send(message: Message, database: SnapshotBody): Promise<void> {
-    const { peerId, log, clock, figures } = this.#line
+    const { peerId, log, clock, metrics } = this.#context
     if (this.#abort !== undefined) {
       this.#onDone(false)
       return
@@ -40,22 +40,22 @@ export class SnapshotSender {
     const abort = new AbortController()
     this.#abort = abort
     const index = message.snapshot?.metadata?.index
-    const fields = { 'to-member-id': memberHex(peerId), 'snapshot-index': index }
+    const fields = { 'to-member-id': formatMemberHex(peerId), 'snapshot-index': index }
     log.info('sending database snapshot', { ...fields, bytes: database.sizeBytes })
-    const done = figures.snapshotsSent.begin(clock.now())
+    const recordEnd = metrics.snapshotsSent.start(clock.now())
     let error: string | undefined
     try {
       await this.#post(message, database, abort.signal)
       log.info('sent database snapshot', fields)
-    } catch (problem) {
-      error = (problem as Error).message
+    } catch (thrown) {
+      error = (thrown as Error).message
       log.warn('failed to send database snapshot', { ...fields, error })
     }
     this.#abort = undefined
-    this.#isInDoubt = false
-    done(clock.now(), error === undefined)
-    if (error === undefined) figures.sentBytes += database.sizeBytes
-    else figures.sentFailures++
+    this.#mayBeStalled = false
+    recordEnd(clock.now(), error === undefined)
+    if (error === undefined) metrics.sentBytes += database.sizeBytes
+    else metrics.sentFailures++
     this.#onDone(error === undefined)
   }
 
@@ -65,36 +65,36 @@ export class SnapshotSender {
   }
 
   /** The peer is heard no more. */
-  peerLost(): void {
-    this.#isInDoubt = this.#abort !== undefined
+  onPeerLost(): void {
+    this.#mayBeStalled = this.#abort !== undefined
   }
 
   /** The peer is heard again. */
-  peerBack(): void {
+  onPeerReconnected(): void {
     const abort = this.#abort
-    if (!this.#isInDoubt) return
-    this.#line.clock.after(resumeMs, () => {
-      if (this.#isInDoubt) abort?.abort(new Error('the connection did not outlast a cut'))
+    if (!this.#mayBeStalled) return
+    this.#context.clock.after(resumeGraceMs, () => {
+      if (this.#mayBeStalled) abort?.abort(new Error('the connection did not outlast a cut'))
     })
   }
 
   async #post(message: Message, database: SnapshotBody, signal: AbortSignal): Promise<void> {
-    const { urls, tls, identity, clock, dialTimeoutMs: dialMs } = this.#line
+    const { urls, tls, identity, clock, dialTimeoutMs: dialMs } = this.#context
     const url = urls.pick()
     const headers = { ...identityHeaders(identity()), 'Content-Type': 'application/octet-stream' }
     // Its own connection: a long body must not be in the way of short messages.
-    const to = { url, path: '/raft/snapshot', method: 'POST', tls, agents: undefined } as const
+    const target = { url, path: '/raft/snapshot', method: 'POST', tls, agents: undefined } as const
     const onProgress = () => {
-      this.#isInDoubt = false
+      this.#mayBeStalled = false
     }
     const limits = { clock, idleMs: snapshotIdleMs, dialMs, signal, onProgress }
     try {
       const body = snapshotBody(message, database)
-      const answer = await exchange({ ...to, ...limits, headers, body })
-      if (answer.status === 204) return
-      throw new Error(`${answer.status} ${answer.body.toString().trimEnd()}`)
+      const response = await sendRequest({ ...target, ...limits, headers, body })
+      if (response.status === 204) return
+      throw new Error(`${response.status} ${response.body.toString().trimEnd()}`)
     } catch (error) {
-      urls.failed(url)
+      urls.reportFailure(url)
       throw error
     }
   }
@@ -102,7 +102,7 @@ export class SnapshotSender {
 
 /** @throws when the database is not as long as was said: the receiver must not take it for whole */
 async function* snapshotBody(message: Message, database: SnapshotBody): AsyncIterable<Uint8Array> {
-  yield Buffer.concat(framed(message))
+  yield Buffer.concat(encodeFramed(message))
   let bytes = 0
   for await (const chunk of database.chunks()) {
     bytes += chunk.length

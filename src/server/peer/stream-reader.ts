@@ -4,21 +4,21 @@
 import http from 'node:http'
 import https from 'node:https'
 import type { Timer } from '../../platform/clock.js'
-import { memberHex } from '../../storage/schema.js'
-import { headerName, identityHeaders, otherCluster } from './identity.js'
+import { formatMemberHex } from '../../storage/schema.js'
+import { clusterIdMismatch, headerName, identityHeaders } from './identity.js'
 import { ByteFeed, type ByteParser } from './message-stream.js'
 import { requestTarget } from './peer-url.js'
-import type { PeerLine } from './pipeline.js'
-import { IdleLimit, operationTimeoutMs, requestError } from './post.js'
+import type { PeerContext } from './pipeline.js'
+import { IdleTimeout, operationTimeoutMs, translateRequestError } from './request.js'
 
 /** As etcd: the least time between two attempts. */
-const redialMs = 100
+const redialIntervalMs = 100
 /** A reason may hold text of a peer, so there may be any number of them. */
-const toldReasonsMax = 16
+const loggedReasonsMax = 16
 
 export type StreamKind = 'message' | 'msgapp'
 
-interface StreamReaderParts extends PeerLine {
+interface StreamReaderDeps extends PeerContext {
   kind: StreamKind
   /** For each connection a new one: nothing is remembered across them. */
   newParser(): ByteParser
@@ -27,17 +27,17 @@ interface StreamReaderParts extends PeerLine {
 }
 
 export class StreamReader {
-  readonly #parts: StreamReaderParts
+  readonly #deps: StreamReaderDeps
   #request: http.ClientRequest | undefined
-  #redial: Timer | undefined
+  #redialTimer: Timer | undefined
   #isStopped = true
   /** Why dialling failed since it last worked, each reason told once and not ten times a second. */
-  readonly #toldReasons = new Set<string>()
+  readonly #loggedReasons = new Set<string>()
   /** Until it has, it may just not have been started yet. */
-  #hasAnswered = false
+  #hasResponded = false
 
-  constructor(parts: StreamReaderParts) {
-    this.#parts = parts
+  constructor(deps: StreamReaderDeps) {
+    this.#deps = deps
   }
 
   start(): void {
@@ -48,53 +48,53 @@ export class StreamReader {
 
   stop(): void {
     this.#isStopped = true
-    this.#redial?.cancel()
+    this.#redialTimer?.cancel()
     this.#request?.destroy()
   }
 
   #dial(): void {
-    const { urls, clock, dialTimeoutMs } = this.#parts
+    const { urls, clock, dialTimeoutMs } = this.#deps
     const url = urls.pick()
-    const dialledMs = clock.now()
+    const dialStartMs = clock.now()
     let reason = 'connection closed'
-    const again = () => {
+    const scheduleRedial = () => {
       if (this.#isStopped) return
-      urls.failed(url)
-      this.#tell(url, reason)
-      const sinceMs = clock.now() - dialledMs
-      this.#redial = clock.after(Math.max(redialMs - sinceMs, 1), () => this.#dial())
+      urls.reportFailure(url)
+      this.#logFailure(url, reason)
+      const elapsedMs = clock.now() - dialStartMs
+      this.#redialTimer = clock.after(Math.max(redialIntervalMs - elapsedMs, 1), () => this.#dial())
     }
-    const fail = (why: string) => {
-      reason = why
+    const setFailureReason = (newReason: string) => {
+      reason = newReason
     }
     let request: http.ClientRequest
     try {
-      request = this.#get(url)
+      request = this.#openRequest(url)
     } catch (error) {
       // A member may be told to be at a text that is no URL, until it is told better.
-      fail((error as Error).message)
-      again()
+      setFailureReason((error as Error).message)
+      scheduleRedial()
       return
     }
     this.#request = request
-    const limit = clock.after(dialTimeoutMs, () => request.destroy(new Error('dial timed out')))
-    request.on('error', (error) => fail(requestError(request, error).message))
+    const timeout = clock.after(dialTimeoutMs, () => request.destroy(new Error('dial timed out')))
+    request.on('error', (error) => setFailureReason(translateRequestError(request, error).message))
     request.on('response', (response) => {
-      limit.cancel()
-      this.#onResponse(response, fail)
+      timeout.cancel()
+      this.#onResponse(response, setFailureReason)
     })
     request.on('close', () => {
-      limit.cancel()
-      again()
+      timeout.cancel()
+      scheduleRedial()
     })
   }
 
-  #get(url: string): http.ClientRequest {
-    const { kind, peerId, tls, identity, isBackground } = this.#parts
-    const own = identity()
-    const path = `/raft/stream/${kind}/${memberHex(own.localId)}`
+  #openRequest(url: string): http.ClientRequest {
+    const { kind, peerId, tls, identity, isBackground } = this.#deps
+    const localIdentity = identity()
+    const path = `/raft/stream/${kind}/${formatMemberHex(localIdentity.localId)}`
     const { isTls, options } = requestTarget(url, path, tls)
-    const headers = { ...identityHeaders(own), [headerName.to]: memberHex(peerId) }
+    const headers = { ...identityHeaders(localIdentity), [headerName.to]: formatMemberHex(peerId) }
     // A stream has a connection of its own, so none is kept for others.
     const request = (isTls ? https : http).get({ ...options, headers, agent: false })
     request.setNoDelay(true)
@@ -102,12 +102,12 @@ export class StreamReader {
     return request
   }
 
-  #onResponse(response: http.IncomingMessage, fail: (reason: string) => void): void {
-    const { clock, onRemoved } = this.#parts
+  #onResponse(response: http.IncomingMessage, setFailureReason: (reason: string) => void): void {
+    const { clock, onRemoved } = this.#deps
     const { statusCode = 0 } = response
-    this.#hasAnswered = true
+    this.#hasResponded = true
     if (statusCode === 200) {
-      this.#read(response, fail)
+      this.#read(response, setFailureReason)
       return
     }
     if (statusCode === 410) {
@@ -115,52 +115,59 @@ export class StreamReader {
       onRemoved()
       return
     }
-    const limit = new IdleLimit(clock, operationTimeoutMs, () => response.destroy())
+    const timeout = new IdleTimeout(clock, operationTimeoutMs, () => response.destroy())
     let text = ''
     response.on('data', (bytes: Buffer) => {
       text = (text + bytes.toString()).slice(0, 200)
     })
     response.on('close', () => {
-      limit.cancel()
+      timeout.cancel()
       const reason = text.trimEnd()
-      fail(reason === otherCluster ? reason : `${statusCode} ${reason}`)
+      setFailureReason(reason === clusterIdMismatch ? reason : `${statusCode} ${reason}`)
     })
   }
 
-  #read(response: http.IncomingMessage, fail: (reason: string) => void): void {
-    const { clock, figures, newParser, onUp, onDown } = this.#parts
+  #read(response: http.IncomingMessage, setFailureReason: (reason: string) => void): void {
+    const { clock, metrics, newParser, onUp, onDown } = this.#deps
     const feed = new ByteFeed(newParser())
     const abandon = (reason: string) => {
-      fail(reason)
+      setFailureReason(reason)
       response.destroy()
     }
-    const idle = new IdleLimit(clock, operationTimeoutMs, () => abandon('nothing was heard'))
+    const idleTimeout = new IdleTimeout(clock, operationTimeoutMs, () =>
+      abandon('nothing was heard'),
+    )
     response.on('data', (bytes: Buffer) => {
-      idle.touch()
-      figures.receivedBytes += bytes.length
+      idleTimeout.touch()
+      metrics.receivedBytes += bytes.length
       try {
         if (!response.destroyed) feed.push(bytes)
       } catch (error) {
-        figures.receivedFailures++
+        metrics.receivedFailures++
         abandon((error as Error).message)
       }
     })
-    response.on('error', (error) => fail(error.message))
+    response.on('error', (error) => setFailureReason(error.message))
     response.on('close', () => {
-      idle.cancel()
+      idleTimeout.cancel()
       onDown()
     })
-    this.#toldReasons.clear()
+    this.#loggedReasons.clear()
     onUp()
   }
 
-  #tell(url: string, reason: string): void {
-    const { log, kind, peerId } = this.#parts
-    if (this.#toldReasons.has(reason) || this.#toldReasons.size >= toldReasonsMax) return
-    this.#toldReasons.add(reason)
-    const fields = { 'remote-peer-id': memberHex(peerId), 'stream-type': kind, url, error: reason }
+  #logFailure(url: string, reason: string): void {
+    const { log, kind, peerId } = this.#deps
+    if (this.#loggedReasons.has(reason) || this.#loggedReasons.size >= loggedReasonsMax) return
+    this.#loggedReasons.add(reason)
+    const fields = {
+      'remote-peer-id': formatMemberHex(peerId),
+      'stream-type': kind,
+      url,
+      error: reason,
+    }
     const msg = 'peer stream is down, dialling again'
-    if (this.#hasAnswered) log.warn(msg, fields)
+    if (this.#hasResponded) log.warn(msg, fields)
     else log.info(msg, fields)
   }
 }

@@ -5,19 +5,19 @@ import type { ServerResponse } from 'node:http'
 import type { Clock, Timer } from '../../platform/clock.js'
 import type { Message } from '../../protocol/etcd/gen/raft.js'
 import type { StreamEncoder } from './message-stream.js'
-import { operationTimeoutMs } from './post.js'
+import { operationTimeoutMs } from './request.js'
 
 // Taken now: fake timers that a test puts in its place later are to stop the test's code alone.
 const { queueMicrotask } = globalThis
 
 /** As etcd: a third of what the other end waits for before it gives up. */
-export const heartbeatMs = operationTimeoutMs / 3
+export const heartbeatIntervalMs = operationTimeoutMs / 3
 /** As etcd: messages that wait for a slow peer. More would be old news when they arrive. */
 const queueMax = 4096
 /** Encoded at once; what is more waits as messages, which share their entries with the log. */
-const writeBytes = 1024 * 1024
+const writeBatchBytes = 1024 * 1024
 
-interface StreamWriterParts {
+interface StreamWriterDeps {
   response: ServerResponse
   encoder: StreamEncoder
   clock: Clock
@@ -27,27 +27,27 @@ interface StreamWriterParts {
 }
 
 export class StreamWriter {
-  readonly #parts: StreamWriterParts
-  readonly #heartbeat: Timer
+  readonly #deps: StreamWriterDeps
+  readonly #heartbeatTimer: Timer
   #queue: Message[] = []
-  #isScheduled = false
-  #isOver = false
+  #isFlushScheduled = false
+  #isClosed = false
   /** Set while the connection takes no more. */
-  #blocked: Timer | undefined
+  #blockedTimer: Timer | undefined
 
-  constructor(parts: StreamWriterParts) {
-    this.#parts = parts
-    const { response, clock, encoder } = parts
-    this.#heartbeat = clock.every(heartbeatMs, () => {
-      if (this.#blocked === undefined) this.#write(encoder.heartbeat)
+  constructor(deps: StreamWriterDeps) {
+    this.#deps = deps
+    const { response, clock, encoder } = deps
+    this.#heartbeatTimer = clock.every(heartbeatIntervalMs, () => {
+      if (this.#blockedTimer === undefined) this.#write(encoder.heartbeat)
     })
     response.on('drain', () => {
-      this.#blocked?.cancel()
-      this.#blocked = undefined
+      this.#blockedTimer?.cancel()
+      this.#blockedTimer = undefined
       this.#flush()
     })
     response.on('close', () => {
-      if (!this.#isOver) parts.onLost(this.#stop())
+      if (!this.#isClosed) deps.onLost(this.#stop())
     })
     response.on('error', () => response.destroy())
   }
@@ -56,8 +56,8 @@ export class StreamWriter {
   send(message: Message): boolean {
     if (this.#queue.length >= queueMax) return false
     this.#queue.push(message)
-    if (!this.#isScheduled) {
-      this.#isScheduled = true
+    if (!this.#isFlushScheduled) {
+      this.#isFlushScheduled = true
       queueMicrotask(() => this.#flush())
     }
     return true
@@ -65,52 +65,52 @@ export class StreamWriter {
 
   /** Ends the body as a whole one, unless the peer does not take it; what waits is dropped. */
   end(): void {
-    if (this.#isOver) return
-    const isStuck = this.#blocked !== undefined
+    if (this.#isClosed) return
+    const isBlocked = this.#blockedTimer !== undefined
     this.#stop()
-    if (isStuck) this.#parts.response.destroy()
-    else this.#parts.response.end()
+    if (isBlocked) this.#deps.response.destroy()
+    else this.#deps.response.end()
   }
 
   /** Breaks the connection, as if it had failed. */
   destroy(): void {
-    this.#parts.response.destroy()
+    this.#deps.response.destroy()
   }
 
   #flush(): void {
-    this.#isScheduled = false
-    while (this.#queue.length > 0 && this.#blocked === undefined && !this.#isOver) {
-      const pieces: Uint8Array[] = []
+    this.#isFlushScheduled = false
+    while (this.#queue.length > 0 && this.#blockedTimer === undefined && !this.#isClosed) {
+      const chunks: Uint8Array[] = []
       let bytes = 0
       let count = 0
       for (const message of this.#queue) {
-        if (bytes >= writeBytes) break
+        if (bytes >= writeBatchBytes) break
         count++
-        for (const piece of this.#parts.encoder.encode(message)) {
-          pieces.push(piece)
-          bytes += piece.length
+        for (const chunk of this.#deps.encoder.encode(message)) {
+          chunks.push(chunk)
+          bytes += chunk.length
         }
       }
       this.#queue = this.#queue.slice(count)
-      const [first] = pieces
-      this.#write(pieces.length === 1 && first ? first : Buffer.concat(pieces, bytes))
+      const [first] = chunks
+      this.#write(chunks.length === 1 && first ? first : Buffer.concat(chunks, bytes))
     }
   }
 
   #write(bytes: Uint8Array): void {
-    const { response, clock, onSent } = this.#parts
+    const { response, clock, onSent } = this.#deps
     onSent(bytes.length)
     if (response.write(bytes)) return
-    this.#blocked = clock.after(operationTimeoutMs, () => response.destroy())
+    this.#blockedTimer = clock.after(operationTimeoutMs, () => response.destroy())
   }
 
   #stop(): number {
     const { length } = this.#queue
-    this.#isOver = true
+    this.#isClosed = true
     this.#queue = []
-    this.#heartbeat.cancel()
-    this.#blocked?.cancel()
-    this.#blocked = undefined
+    this.#heartbeatTimer.cancel()
+    this.#blockedTimer?.cancel()
+    this.#blockedTimer = undefined
     return length
   }
 }

@@ -1,8 +1,8 @@
 // traffic.ts: what goes to and comes from each peer, counted where it passes. The names that the
 // figures have for Prometheus are in metrics/peers.ts.
-import { exponential, Histogram } from '../metrics/registry.js'
+import { exponentialBuckets, Histogram } from '../metrics/registry.js'
 
-export class PeerFigures {
+export class PeerMetrics {
   /** Of messages, signs of life and snapshots, as they were handed to the connection. */
   sentBytes = 0
   receivedBytes = 0
@@ -10,12 +10,12 @@ export class PeerFigures {
   sentFailures = 0
   /** Connections of which nothing more could be understood. */
   receivedFailures = 0
-  readonly roundTripSeconds = new Histogram(exponential(0.0001, 16))
+  readonly roundTripSeconds = new Histogram(exponentialBuckets(0.0001, 16))
   /** Messages go both ways. */
   isActive = false
   disconnections = 0
-  readonly snapshotsSent = new SnapshotFigures()
-  readonly snapshotsReceived = new SnapshotFigures()
+  readonly snapshotsSent = new SnapshotMetrics()
+  readonly snapshotsReceived = new SnapshotMetrics()
 
   setActive(isActive: boolean): void {
     if (this.isActive && !isActive) this.disconnections++
@@ -23,14 +23,14 @@ export class PeerFigures {
   }
 }
 
-export class SnapshotFigures {
+export class SnapshotMetrics {
   inflight = 0
   successes = 0
   failures = 0
-  readonly seconds = new Histogram(exponential(0.1, 10))
+  readonly seconds = new Histogram(exponentialBuckets(0.1, 10))
 
   /** To be called when it is over. */
-  begin(startedMs: number): (endedMs: number, isSuccess: boolean) => void {
+  start(startedMs: number): (endedMs: number, isSuccess: boolean) => void {
     this.inflight++
     return (endedMs, isSuccess) => {
       this.inflight--
@@ -45,17 +45,17 @@ export class SnapshotFigures {
 }
 
 export class PeerTraffic {
-  readonly #byId = new Map<bigint, PeerFigures>()
+  readonly #byId = new Map<bigint, PeerMetrics>()
 
-  of(id: bigint): PeerFigures {
-    const found = this.#byId.get(id)
-    if (found !== undefined) return found
-    const figures = new PeerFigures()
-    this.#byId.set(id, figures)
-    return figures
+  forPeer(id: bigint): PeerMetrics {
+    const existing = this.#byId.get(id)
+    if (existing !== undefined) return existing
+    const metrics = new PeerMetrics()
+    this.#byId.set(id, metrics)
+    return metrics
   }
 
-  all(): Iterable<readonly [bigint, PeerFigures]> {
+  all(): Iterable<readonly [bigint, PeerMetrics]> {
     return this.#byId
   }
 }

@@ -2,7 +2,7 @@
 // without waiting and may be lost: raft survives loss, not a loop that stands still. What comes in
 // goes to the handlers. The protocol underneath is etcd's, so a peer may be a real etcd.
 import type { Message } from '../../protocol/etcd/gen/raft.js'
-import type { ListenAt } from '../../protocol/grpc/server/server.js'
+import type { ListenTarget } from '../../protocol/grpc/server/server.js'
 import type { MemberRecord } from '../../storage/schema.js'
 
 export interface PeerTransport {
@@ -18,7 +18,7 @@ export interface PeerTransport {
   sendSnapshot(message: Message, database: SnapshotBody): void
   /** Clock time since which the streams of a peer are up; undefined while they are not. */
   activeSince(id: bigint): number | undefined
-  listen(at: ListenAt): Promise<{ port: number }>
+  listen(address: ListenTarget): Promise<{ port: number }>
   /** For tests of partitions: drops everything to and from a peer until resumed. */
   pause(id: bigint): void
   resume(id: bigint): void

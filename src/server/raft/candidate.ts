@@ -6,17 +6,17 @@
 // members who still hear their leader, by the word in the context of the vote.
 import { type Message, MessageType } from '../../protocol/etcd/gen/raft.js'
 import { describeId } from './describe.js'
-import { heedLeader } from './follower.js'
+import { handleLeaderMessage } from './follower.js'
 import { becomeLeader } from './leader.js'
-import { nobody, type Raft } from './raft.js'
+import { noMember, type Raft } from './raft.js'
 
 /** Context of a vote request that the leader itself asked for. Part of the protocol. */
 export const campaignTransfer = Buffer.from('CampaignTransfer')
 
-export type Campaign = 'preElection' | 'election' | 'transfer'
+export type CampaignType = 'preElection' | 'election' | 'transfer'
 
 /** Starts an election, if this member may. */
-export function hup(raft: Raft, campaign: Campaign): void {
+export function campaignIfEligible(raft: Raft, campaignType: CampaignType): void {
   if (raft.role === 'leader') return
   if (!raft.canCampaign()) {
     raft.trace?.('is no voter, does not campaign')
@@ -27,7 +27,7 @@ export function hup(raft: Raft, campaign: Campaign): void {
     raft.trace?.('has a membership change to apply, does not campaign')
     return
   }
-  startCampaign(raft, campaign)
+  startCampaign(raft, campaignType)
 }
 
 /** False: the proposal in the message was dropped. */
@@ -40,7 +40,7 @@ export function stepCandidate(raft: Raft, message: Message): boolean {
     case MessageType.MsgSnap:
       // Somebody else won this term.
       raft.becomeFollower(message.term, message.from)
-      heedLeader(raft, message)
+      handleLeaderMessage(raft, message)
       return true
     case MessageType.MsgVoteResp:
       // Answers to the pre-campaign may still come in; they are no votes.
@@ -59,17 +59,17 @@ export function countVote(raft: Raft, from: bigint, granted: boolean): void {
   raft.trace?.(
     `gets a ${granted ? 'yes' : 'no'} from ${describeId(from)} as ${raft.role}: ${result}`,
   )
-  if (result === 'lost') raft.becomeFollower(raft.term, nobody)
+  if (result === 'lost') raft.becomeFollower(raft.term, noMember)
   if (result !== 'won') return
   if (raft.role === 'preCandidate') startCampaign(raft, 'election')
   else becomeLeader(raft)
 }
 
-function startCampaign(raft: Raft, campaign: Campaign): void {
-  if (campaign === 'preElection') {
+function startCampaign(raft: Raft, campaignType: CampaignType): void {
+  if (campaignType === 'preElection') {
     // Neither term nor vote change: to ask binds nobody.
     raft.tracker.resetVotes()
-    raft.leader = nobody
+    raft.leader = noMember
     raft.role = 'preCandidate'
   } else {
     raft.reset(raft.term + 1)
@@ -78,21 +78,21 @@ function startCampaign(raft: Raft, campaign: Campaign): void {
   }
   raft.trace?.(`is ${raft.role} at term ${raft.term}`)
   raft.ownVote = { term: raft.term, role: raft.role }
-  askForVotes(raft, campaign)
+  requestVotes(raft, campaignType)
 }
 
-function askForVotes(raft: Raft, campaign: Campaign): void {
-  const last = raft.log.lastId()
-  const isPreElection = campaign === 'preElection'
+function requestVotes(raft: Raft, campaignType: CampaignType): void {
+  const lastEntry = raft.log.lastId()
+  const isPreElection = campaignType === 'preElection'
   for (const to of raft.tracker.voters) {
     if (to === raft.id) continue
     raft.send({
       type: isPreElection ? MessageType.MsgPreVote : MessageType.MsgVote,
       to,
       term: isPreElection ? raft.term + 1 : raft.term,
-      index: last.index,
-      logTerm: last.term,
-      context: campaign === 'transfer' ? campaignTransfer : undefined,
+      index: lastEntry.index,
+      logTerm: lastEntry.term,
+      context: campaignType === 'transfer' ? campaignTransfer : undefined,
     })
   }
 }

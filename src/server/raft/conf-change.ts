@@ -13,21 +13,21 @@ export interface Membership {
 }
 
 /** A change of node 0 was refused by the application: it has no effect. */
-export function changedMembership(from: Membership, change: ConfChange): Membership {
+export function membershipAfterChange(current: Membership, change: ConfChange): Membership {
   const id = change.node_id
-  if (id === 0n || change.type === ConfChangeType.ConfChangeUpdateNode) return from
-  const voters = without(from.voters, id)
-  const learners = without(from.learners, id)
+  if (id === 0n || change.type === ConfChangeType.ConfChangeUpdateNode) return current
+  const voters = without(current.voters, id)
+  const learners = without(current.learners, id)
   if (change.type === ConfChangeType.ConfChangeAddNode) voters.push(id)
   if (change.type === ConfChangeType.ConfChangeAddLearnerNode) learners.push(id)
   assert(
-    voters.length > 0 || from.voters.length === 0,
+    voters.length > 0 || current.voters.length === 0,
     `change ${change.id} takes away the last voter ${id.toString(16)}`,
   )
   return { voters: sortedIds(voters), learners: sortedIds(learners) }
 }
 
-export function restoredMembership(state: ConfState): Membership {
+export function membershipFromConfState(state: ConfState): Membership {
   assert(
     state.voters_outgoing.length === 0 && state.learners_next.length === 0,
     'this cluster is in a joint configuration, which etcd never uses',
@@ -35,10 +35,11 @@ export function restoredMembership(state: ConfState): Membership {
   return { voters: sortedIds(state.voters), learners: sortedIds(state.learners) }
 }
 
-export const confState = ({ voters, learners }: Membership): ConfState =>
+export const toConfState = ({ voters, learners }: Membership): ConfState =>
   ConfState.fromPartial({ voters: [...voters], learners: [...learners] })
 
-const without = (ids: readonly bigint[], id: bigint): bigint[] => ids.filter((each) => each !== id)
+const without = (ids: readonly bigint[], id: bigint): bigint[] =>
+  ids.filter((other) => other !== id)
 
 const sortedIds = (ids: readonly bigint[]): bigint[] =>
   [...ids].sort((a, b) => (a < b ? -1 : a > b ? 1 : 0))

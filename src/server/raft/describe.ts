@@ -10,13 +10,13 @@ import * as raft from '../../protocol/etcd/gen/raft.js'
 /** Longer data is cut, so that a line stays a line. */
 const dataBytesMax = 48
 
-const nameOf = (names: Readonly<Record<string, number>>): ((value: number) => string) => {
+const enumNameLookup = (names: Readonly<Record<string, number>>): ((value: number) => string) => {
   const byValue = new Map(Object.entries(names).map(([name, value]) => [value, name]))
   return (value) => byValue.get(value) ?? `?${value}`
 }
 
-const messageTypeName = nameOf(raft.MessageType)
-const changeTypeName = nameOf(raft.ConfChangeType)
+const messageTypeName = enumNameLookup(raft.MessageType)
+const changeTypeName = enumNameLookup(raft.ConfChangeType)
 
 export const describeId = (id: bigint): string => id.toString(16)
 
@@ -24,17 +24,19 @@ const describeIds = (ids: readonly bigint[]): string => `(${ids.map(describeId).
 
 export function describeData(data: Uint8Array | undefined): string {
   if (data === undefined || data.length === 0) return '∅'
-  const start = Buffer.from(data).subarray(0, dataBytesMax)
-  const text = start.toString('latin1')
-  const shown = /^[\x20-\x7e]*$/.test(text) ? JSON.stringify(text) : `0x${start.toString('hex')}`
-  return data.length > dataBytesMax ? `${shown}+${data.length - dataBytesMax}` : shown
+  const prefix = Buffer.from(data).subarray(0, dataBytesMax)
+  const text = prefix.toString('latin1')
+  const formatted = /^[\x20-\x7e]*$/.test(text)
+    ? JSON.stringify(text)
+    : `0x${prefix.toString('hex')}`
+  return data.length > dataBytesMax ? `${formatted}+${data.length - dataBytesMax}` : formatted
 }
 
 export function describeEntry(entry: raft.Entry): string {
-  const at = `${entry.Term}/${entry.Index}`
-  if (entry.Type === raft.EntryType.EntryNormal) return `${at} ${describeData(entry.Data)}`
-  if (entry.Type !== raft.EntryType.EntryConfChange) return `${at} ConfChangeV2`
-  return `${at} ${describeConfChange(raft.ConfChange.decode(entry.Data ?? Buffer.alloc(0)))}`
+  const position = `${entry.Term}/${entry.Index}`
+  if (entry.Type === raft.EntryType.EntryNormal) return `${position} ${describeData(entry.Data)}`
+  if (entry.Type !== raft.EntryType.EntryConfChange) return `${position} ConfChangeV2`
+  return `${position} ${describeConfChange(raft.ConfChange.decode(entry.Data ?? Buffer.alloc(0)))}`
 }
 
 const describeConfChange = (change: raft.ConfChange): string =>

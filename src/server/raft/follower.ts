@@ -4,10 +4,10 @@
 // up. Every answer leaves with the Ready that holds what it promises.
 import { strict as assert } from 'node:assert'
 import { type Message, MessageType } from '../../protocol/etcd/gen/raft.js'
-import { restoredMembership } from './conf-change.js'
+import { membershipFromConfState } from './conf-change.js'
 import { describeSnapshot } from './describe.js'
-import { nobody, type Raft } from './raft.js'
-import { emptyConfState, metadataOf } from './storage.js'
+import { noMember, type Raft } from './raft.js'
+import { emptyConfState, snapshotMetadata } from './storage.js'
 
 /** False: the proposal in the message was dropped. */
 export function stepFollower(raft: Raft, message: Message): boolean {
@@ -15,16 +15,16 @@ export function stepFollower(raft: Raft, message: Message): boolean {
     case MessageType.MsgProp:
     case MessageType.MsgReadIndex:
     case MessageType.MsgTransferLeader:
-      if (raft.leader === nobody) return false
+      if (raft.leader === noMember) return false
       raft.forward(message)
       return true
     case MessageType.MsgApp:
     case MessageType.MsgHeartbeat:
     case MessageType.MsgSnap:
-      heedLeader(raft, message)
+      handleLeaderMessage(raft, message)
       return true
     case MessageType.MsgReadIndexResp:
-      takeReadIndex(raft, message)
+      handleReadIndexResponse(raft, message)
       return true
     default:
       return true
@@ -32,15 +32,15 @@ export function stepFollower(raft: Raft, message: Message): boolean {
 }
 
 /** An append, a heartbeat or a snapshot from the leader of this term. */
-export function heedLeader(raft: Raft, message: Message): void {
+export function handleLeaderMessage(raft: Raft, message: Message): void {
   raft.electionElapsed = 0
   raft.leader = message.from
-  if (message.type === MessageType.MsgApp) takeAppend(raft, message)
-  if (message.type === MessageType.MsgHeartbeat) takeHeartbeat(raft, message)
-  if (message.type === MessageType.MsgSnap) takeSnapshot(raft, message)
+  if (message.type === MessageType.MsgApp) handleAppend(raft, message)
+  if (message.type === MessageType.MsgHeartbeat) handleHeartbeat(raft, message)
+  if (message.type === MessageType.MsgSnap) handleSnapshot(raft, message)
 }
 
-function takeAppend(raft: Raft, message: Message): void {
+function handleAppend(raft: Raft, message: Message): void {
   const { log } = raft
   const { from: to, index, logTerm } = message
   const type = MessageType.MsgAppResp
@@ -49,9 +49,13 @@ function takeAppend(raft: Raft, message: Message): void {
     raft.send({ type, to, index: log.committed })
     return
   }
-  const last = log.appendAfter({ index, term: logTerm }, message.entries, message.commit)
-  if (last !== undefined) {
-    raft.send({ type, to, index: last })
+  const lastMatchingIndex = log.appendAfter(
+    { index, term: logTerm },
+    message.entries,
+    message.commit,
+  )
+  if (lastMatchingIndex !== undefined) {
+    raft.send({ type, to, index: lastMatchingIndex })
     return
   }
   // The leader's log has terms of at most logTerm up to index. Entries here with
@@ -61,25 +65,25 @@ function takeAppend(raft: Raft, message: Message): void {
   raft.send({ type, to, index, reject: true, rejectHint: hint.index, logTerm: hint.term })
 }
 
-function takeHeartbeat(raft: Raft, message: Message): void {
+function handleHeartbeat(raft: Raft, message: Message): void {
   // The leader never names a commit beyond what this member acknowledged.
   raft.log.commitTo(message.commit)
   // The context is the leader's, whatever its version keeps in it: back as it came.
   raft.send({ type: MessageType.MsgHeartbeatResp, to: message.from, context: message.context })
 }
 
-function takeSnapshot(raft: Raft, message: Message): void {
-  restore(raft, message)
+function handleSnapshot(raft: Raft, message: Message): void {
+  restoreSnapshot(raft, message)
   // Taken or not: up to the commit index, and no further for certain, all agree.
   raft.send({ type: MessageType.MsgAppResp, to: message.from, index: raft.log.committed })
 }
 
-function restore(raft: Raft, { snapshot }: Message): void {
+function restoreSnapshot(raft: Raft, { snapshot }: Message): void {
   const { log } = raft
   if (snapshot === undefined) return
-  const { index, term, conf_state } = metadataOf(snapshot)
+  const { index, term, conf_state } = snapshotMetadata(snapshot)
   if (index <= log.committed) return
-  const membership = restoredMembership(conf_state ?? emptyConfState())
+  const membership = membershipFromConfState(conf_state ?? emptyConfState())
   if (![...membership.voters, ...membership.learners].includes(raft.id)) {
     raft.trace?.(`is not in ${describeSnapshot(snapshot)}, ignored`)
     return
@@ -93,10 +97,10 @@ function restore(raft: Raft, { snapshot }: Message): void {
   assert(raft.role === 'follower', `a ${raft.role} must not restore a snapshot`)
   raft.trace?.(`restores ${describeSnapshot(snapshot)}`)
   log.restore(snapshot)
-  raft.switchTo(membership)
+  raft.setMembership(membership)
 }
 
-function takeReadIndex(raft: Raft, { index, entries }: Message): void {
+function handleReadIndexResponse(raft: Raft, { index, entries }: Message): void {
   const context = entries[0]?.Data
   if (entries.length === 1 && context) raft.readStates.push({ index, context })
 }

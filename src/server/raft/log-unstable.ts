@@ -9,7 +9,7 @@
 // Entries leave when the driver says that they are saved.
 import { strict as assert } from 'node:assert'
 import type { Entry, Snapshot } from '../../protocol/etcd/gen/raft.js'
-import { metadataOf, sliceToBytes } from './storage.js'
+import { sliceToBytes, snapshotMetadata } from './storage.js'
 
 export class Unstable {
   snapshot: Snapshot | undefined
@@ -30,8 +30,8 @@ export class Unstable {
   term(index: number): number | undefined {
     if (index >= this.offset) return this.entries[index - this.offset]?.Term
     if (!this.snapshot) return undefined
-    const { index: last, term } = metadataOf(this.snapshot)
-    return index === last ? term : undefined
+    const { index: snapshotIndex, term } = snapshotMetadata(this.snapshot)
+    return index === snapshotIndex ? term : undefined
   }
 
   /** Entries lo <= index < hi, cut to bytesMax; the range must lie in [offset, lastIndex + 1]. */
@@ -70,12 +70,12 @@ export class Unstable {
   }
 
   stableSnapshotTo(index: number): void {
-    if (this.snapshot && metadataOf(this.snapshot).index === index) this.snapshot = undefined
+    if (this.snapshot && snapshotMetadata(this.snapshot).index === index) this.snapshot = undefined
   }
 
   restore(snapshot: Snapshot): void {
     this.snapshot = snapshot
-    this.offset = metadataOf(snapshot).index + 1
+    this.offset = snapshotMetadata(snapshot).index + 1
     this.entries = []
   }
 }

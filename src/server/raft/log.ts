@@ -10,7 +10,7 @@
 import { strict as assert } from 'node:assert'
 import { type Entry, EntryType, type Snapshot } from '../../protocol/etcd/gen/raft.js'
 import { Unstable } from './log-unstable.js'
-import { entryBytes, metadataOf, type Storage } from './storage.js'
+import { entryBytes, type Storage, snapshotMetadata } from './storage.js'
 
 interface EntryId {
   index: number
@@ -23,14 +23,17 @@ export class Log {
   committed: number
   applied: number
 
-  constructor(storage: Storage, start: { commit: number; applied: number }) {
-    const before = storage.firstIndex() - 1
+  constructor(storage: Storage, initial: { commit: number; applied: number }) {
+    const compactedIndex = storage.firstIndex() - 1
     const last = storage.lastIndex()
-    const { commit } = start
-    const applied = start.applied === 0 ? before : start.applied
+    const { commit } = initial
+    const applied = initial.applied === 0 ? compactedIndex : initial.applied
     assert(
-      (commit === 0 || commit >= before) && commit <= last && applied >= before && applied <= last,
-      `commit ${commit} and applied ${applied} must lie in the log [${before}, ${last}]`,
+      (commit === 0 || commit >= compactedIndex) &&
+        commit <= last &&
+        applied >= compactedIndex &&
+        applied <= last,
+      `commit ${commit} and applied ${applied} must lie in the log [${compactedIndex}, ${last}]`,
     )
     this.#storage = storage
     this.unstable = new Unstable(last + 1)
@@ -42,7 +45,7 @@ export class Log {
 
   firstIndex(): number {
     const { snapshot } = this.unstable
-    return snapshot ? metadataOf(snapshot).index + 1 : this.#storage.firstIndex()
+    return snapshot ? snapshotMetadata(snapshot).index + 1 : this.#storage.firstIndex()
   }
 
   lastIndex(): number {
@@ -94,14 +97,15 @@ export class Log {
    */
   appendAfter(previous: EntryId, entries: readonly Entry[], commit: number): number | undefined {
     if (!this.matches(previous)) return undefined
-    const lastNew = previous.index + entries.length
+    const lastNewIndex = previous.index + entries.length
     // Entries already here stay: a late, shorter append must not cut off newer ones.
-    const known = entries.findIndex(
+    const firstMismatch = entries.findIndex(
       (entry) => !this.matches({ index: entry.Index, term: entry.Term }),
     )
-    if (known >= 0) this.append(known === 0 ? entries : entries.slice(known))
-    this.commitTo(Math.min(commit, lastNew))
-    return lastNew
+    if (firstMismatch >= 0)
+      this.append(firstMismatch === 0 ? entries : entries.slice(firstMismatch))
+    this.commitTo(Math.min(commit, lastNewIndex))
+    return lastNewIndex
   }
 
   /**
@@ -110,10 +114,10 @@ export class Log {
    * one, because terms never fall along a log. term 0: unknown here.
    */
   lastIndexWithTermAtMost(index: number, term: number): EntryId {
-    for (let at = index; at > 0; at--) {
-      const own = this.term(at)
-      if (own === undefined) return { index: at, term: 0 }
-      if (own <= term) return { index: at, term: own }
+    for (let candidateIndex = index; candidateIndex > 0; candidateIndex--) {
+      const localTerm = this.term(candidateIndex)
+      if (localTerm === undefined) return { index: candidateIndex, term: 0 }
+      if (localTerm <= term) return { index: candidateIndex, term: localTerm }
     }
     return { index: 0, term: 0 }
   }
@@ -140,9 +144,9 @@ export class Log {
 
   hasUnappliedConfChange(bytesMax: number): boolean {
     for (let lo = this.applied + 1; lo <= this.committed; ) {
-      const page = this.#slice(lo, this.committed + 1, bytesMax)
-      if (page.some(({ Type }) => Type !== EntryType.EntryNormal)) return true
-      lo += page.length
+      const batch = this.#slice(lo, this.committed + 1, bytesMax)
+      if (batch.some(({ Type }) => Type !== EntryType.EntryNormal)) return true
+      lo += batch.length
     }
     return false
   }
@@ -161,7 +165,7 @@ export class Log {
    * older term is never committed by counting (raft §5.4.2, figure 8): another leader could still
    * replace it. False: nothing is newly committed.
    */
-  commitCounted(index: number, term: number): boolean {
+  maybeCommit(index: number, term: number): boolean {
     if (index <= this.committed || this.term(index) !== term) return false
     this.commitTo(index)
     return true
@@ -179,7 +183,7 @@ export class Log {
 
   /** The whole log is replaced by a snapshot; it counts as saved with the next Ready. */
   restore(snapshot: Snapshot): void {
-    this.committed = metadataOf(snapshot).index
+    this.committed = snapshotMetadata(snapshot).index
     this.unstable.restore(snapshot)
   }
 

@@ -32,16 +32,16 @@ export class Progress {
   isLearner: boolean
   readonly inflights: Inflights
 
-  constructor(start: {
+  constructor(initial: {
     next: number
     isLearner: boolean
     recentActive: boolean
     inflightLimits: InflightLimits
   }) {
-    this.next = start.next
-    this.isLearner = start.isLearner
-    this.recentActive = start.recentActive
-    this.inflights = new Inflights(start.inflightLimits)
+    this.next = initial.next
+    this.isLearner = initial.isLearner
+    this.recentActive = initial.recentActive
+    this.inflights = new Inflights(initial.inflightLimits)
   }
 
   get isPaused(): boolean {
@@ -50,19 +50,19 @@ export class Progress {
 
   becomeProbe(): void {
     // After a snapshot that arrived, the member holds everything up to its index.
-    const held = this.state === 'snapshot' ? this.pendingSnapshot : 0
-    this.#enter('probe')
-    this.next = Math.max(this.match, held) + 1
+    const snapshotIndex = this.state === 'snapshot' ? this.pendingSnapshot : 0
+    this.#resetState('probe')
+    this.next = Math.max(this.match, snapshotIndex) + 1
     this.sentCommit = Math.min(this.sentCommit, this.next - 1)
   }
 
   becomeReplicate(): void {
-    this.#enter('replicate')
+    this.#resetState('replicate')
     this.next = this.match + 1
   }
 
   becomeSnapshot(index: number): void {
-    this.#enter('snapshot')
+    this.#resetState('snapshot')
     this.pendingSnapshot = index
     this.next = index + 1
     this.sentCommit = index
@@ -97,21 +97,21 @@ export class Progress {
   }
 
   /** `hint` is where its log may agree. False: the refusal is a late one that says nothing new. */
-  moveBack(refused: number, hint: number): boolean {
+  maybeDecreaseNext(rejectedIndex: number, hint: number): boolean {
     if (this.state === 'replicate') {
-      if (refused <= this.match) return false
+      if (rejectedIndex <= this.match) return false
       this.next = this.match + 1
     } else {
       // One probe is out at a time, so an answer to another one is a late one.
-      if (this.next - 1 !== refused) return false
-      this.next = Math.max(Math.min(refused, hint + 1), this.match + 1)
+      if (this.next - 1 !== rejectedIndex) return false
+      this.next = Math.max(Math.min(rejectedIndex, hint + 1), this.match + 1)
       this.isFlowPaused = false
     }
     this.sentCommit = Math.min(this.sentCommit, this.next - 1)
     return true
   }
 
-  #enter(state: ProgressState): void {
+  #resetState(state: ProgressState): void {
     this.state = state
     this.isFlowPaused = false
     this.pendingSnapshot = 0

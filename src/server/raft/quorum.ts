@@ -9,13 +9,16 @@ export type VoteResult = 'won' | 'lost' | 'pending'
 export const majority = (voterCount: number): number => Math.floor(voterCount / 2) + 1
 
 /** The highest index that a majority has acknowledged; 0 when there are no voters. */
-export function committedIndex(voters: readonly bigint[], acked: (id: bigint) => number): number {
-  const [only] = voters
-  if (only === undefined) return 0
-  if (voters.length === 1) return acked(only)
+export function committedIndex(
+  voters: readonly bigint[],
+  ackedIndex: (id: bigint) => number,
+): number {
+  const [firstVoter] = voters
+  if (firstVoter === undefined) return 0
+  if (voters.length === 1) return ackedIndex(firstVoter)
   // In ascending order, the entry at n - majority has majority - 1 others at or above it.
-  const ascending = voters.map(acked).sort((a, b) => a - b)
-  return ascending[voters.length - majority(voters.length)] ?? 0
+  const sortedIndexes = voters.map(ackedIndex).sort((a, b) => a - b)
+  return sortedIndexes[voters.length - majority(voters.length)] ?? 0
 }
 
 /** Votes of others than the voters do not count; without voters nothing is ever decided. */
@@ -23,15 +26,15 @@ export function voteResult(
   voters: readonly bigint[],
   votes: ReadonlyMap<bigint, boolean>,
 ): VoteResult {
-  let granted = 0
-  let refused = 0
+  let grantedCount = 0
+  let rejectedCount = 0
   for (const id of voters) {
     const vote = votes.get(id)
-    if (vote === true) granted++
-    if (vote === false) refused++
+    if (vote === true) grantedCount++
+    if (vote === false) rejectedCount++
   }
-  const needed = majority(voters.length)
-  if (granted >= needed) return 'won'
+  const quorumSize = majority(voters.length)
+  if (grantedCount >= quorumSize) return 'won'
   // Lost as soon as those who are left could not make a majority any more.
-  return refused > voters.length - needed && voters.length > 0 ? 'lost' : 'pending'
+  return rejectedCount > voters.length - quorumSize && voters.length > 0 ? 'lost' : 'pending'
 }

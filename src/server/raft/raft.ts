@@ -10,15 +10,15 @@
 // - messages are sent with the Ready that carries the state they speak of.
 import { strict as assert } from 'node:assert'
 import { type HardState, type Message, MessageType } from '../../protocol/etcd/gen/raft.js'
-import { type Membership, restoredMembership } from './conf-change.js'
+import { type Membership, membershipFromConfState } from './conf-change.js'
 import { describeConfState, describeId } from './describe.js'
 import { Log } from './log.js'
 import { ReadOnly } from './read-only.js'
 import type { Storage } from './storage.js'
-import { Tracker } from './tracker.js'
+import { ProgressTracker } from './tracker.js'
 
 /** The id that means no member. */
-export const nobody = 0n
+export const noMember = 0n
 
 export type Role = 'follower' | 'preCandidate' | 'candidate' | 'leader'
 
@@ -66,12 +66,12 @@ export class Raft {
   /** What this member does, without its id in front; nothing is built when nobody listens. */
   readonly trace: ((line: string) => void) | undefined
   readonly log: Log
-  readonly tracker: Tracker
+  readonly tracker: ProgressTracker
 
   term: number
   vote: bigint
   role: Role = 'follower'
-  leader = nobody
+  leader = noMember
 
   /** Ticks since a follower heard of its leader, a candidate began, or a leader last counted. */
   electionElapsed = 0
@@ -85,13 +85,13 @@ export class Raft {
   ownVote: { term: number; role: Role } | undefined
 
   /** The rest matters to leaders only. */
-  leadTransferee = nobody
+  leadTransferee = noMember
   /** Last index that may hold a membership change; no second one until it is applied. */
   pendingConfIndex = 0
   uncommittedBytes = 0
   readOnly = new ReadOnly()
   /** Reads that came before an entry of this term was committed. */
-  earlyReads: Message[] = []
+  pendingReadIndexMessages: Message[] = []
   /** Entries or a commit index wait to be sent; done once a Ready, for all of a batch. */
   isBroadcastDue = false
 
@@ -104,11 +104,11 @@ export class Raft {
     this.trace = trace && ((line) => trace(`${describeId(config.id)} ${line}`))
     this.log = new Log(config.storage, { commit: hardState.commit, applied: config.applied })
     const { inflightMax: countMax, inflightBytesMax: bytesMax = Number.POSITIVE_INFINITY } = config
-    this.tracker = new Tracker({ countMax, bytesMax })
-    this.tracker.switchTo(restoredMembership(confState), this.log.lastIndex())
+    this.tracker = new ProgressTracker({ countMax, bytesMax })
+    this.tracker.setMembership(membershipFromConfState(confState), this.log.lastIndex())
     this.term = hardState.term
     this.vote = hardState.vote
-    this.becomeFollower(hardState.term, nobody)
+    this.becomeFollower(hardState.term, noMember)
   }
 
   hardState(): HardState {
@@ -117,7 +117,7 @@ export class Raft {
 
   /** Queues a message for the next Ready; what is not given is zero. */
   send(fields: Partial<Message> & { type: MessageType; to: bigint }): void {
-    assert(fields.to !== this.id && fields.to !== nobody, `message to ${describeId(fields.to)}`)
+    assert(fields.to !== this.id && fields.to !== noMember, `message to ${describeId(fields.to)}`)
     // Written out field by field: all messages then share one shape in memory.
     this.messages.push({
       type: fields.type,
@@ -137,7 +137,7 @@ export class Raft {
 
   /** Passes a request on to the leader; proposals and reads carry term 0, bound to no term. */
   forward(message: Message): void {
-    const from = message.from === nobody ? this.id : message.from
+    const from = message.from === noMember ? this.id : message.from
     const term = message.type === MessageType.MsgTransferLeader ? this.term : 0
     this.send({ ...message, from, term, to: this.leader })
   }
@@ -152,26 +152,26 @@ export class Raft {
   /** A clean start in a term, the same one or a later one. */
   reset(term: number): void {
     assert(term >= this.term, `term would fall from ${this.term} to ${term}`)
-    if (term !== this.term) this.vote = nobody
+    if (term !== this.term) this.vote = noMember
     this.term = term
-    this.leader = nobody
+    this.leader = noMember
     this.ownVote = undefined
     this.electionElapsed = 0
     this.heartbeatElapsed = 0
     const { electionTicks, random } = this.config
     this.electionTimeout = electionTicks + random(electionTicks)
-    this.leadTransferee = nobody
+    this.leadTransferee = noMember
     this.tracker.reset(this.log.lastIndex() + 1)
     this.pendingConfIndex = 0
     this.uncommittedBytes = 0
     this.readOnly = new ReadOnly()
-    this.earlyReads = []
+    this.pendingReadIndexMessages = []
     this.isBroadcastDue = false
   }
 
   /** The members of a snapshot or after a change take effect. */
-  switchTo(membership: Membership): void {
-    this.tracker.switchTo(membership, this.log.lastIndex())
+  setMembership(membership: Membership): void {
+    this.tracker.setMembership(membership, this.log.lastIndex())
     this.trace?.(`has ${describeConfState(this.tracker.confState())}`)
   }
 
@@ -183,7 +183,7 @@ export class Raft {
 
 function checkConfig(config: RaftConfig): void {
   const { id, electionTicks, heartbeatTicks } = config
-  assert(id !== nobody, 'id 0 means nobody')
+  assert(id !== noMember, 'id 0 means nobody')
   assert(
     heartbeatTicks > 0 && electionTicks > heartbeatTicks,
     `electionTicks ${electionTicks} must exceed heartbeatTicks ${heartbeatTicks}, and that 0`,

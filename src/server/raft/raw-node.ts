@@ -20,22 +20,29 @@ import {
   MessageType,
   type Snapshot,
 } from '../../protocol/etcd/gen/raft.js'
-import { countVote, hup } from './candidate.js'
-import { changedMembership } from './conf-change.js'
+import { campaignIfEligible, countVote } from './candidate.js'
+import { membershipAfterChange } from './conf-change.js'
 import {
-  acknowledgeOwn,
+  acknowledgeSelf,
   broadcastAppends,
-  dataBytes,
-  membershipChanged,
-  memberUnreachable,
+  handleMembershipChange,
+  handleSnapshotStatus,
+  handleUnreachable,
   type Proposal,
+  payloadBytes,
   propose,
-  snapshotSent,
 } from './leader.js'
 import type { ProgressState } from './progress.js'
-import { nobody, Raft, type RaftConfig, type ReadState, type Role, type SoftState } from './raft.js'
+import {
+  noMember,
+  Raft,
+  type RaftConfig,
+  type ReadState,
+  type Role,
+  type SoftState,
+} from './raft.js'
 import { step, tick } from './step.js'
-import { metadataOf } from './storage.js'
+import { snapshotMetadata } from './storage.js'
 
 export type { RaftConfig, ReadState, Role, SoftState } from './raft.js'
 
@@ -67,7 +74,7 @@ export interface ProgressView {
   inflightCount: number
 }
 
-export interface Status extends SoftState {
+export interface RaftStatus extends SoftState {
   id: bigint
   term: number
   vote: bigint
@@ -112,7 +119,7 @@ export class RawNode {
   /** As it was last handed out to be saved, or found in the storage. */
   #hardState: HardState
   /** The Ready that is out, with this member's own vote if that was in it. */
-  #out: { ready: Ready; ownVote: Raft['ownVote'] } | undefined
+  #outstanding: { ready: Ready; ownVote: Raft['ownVote'] } | undefined
 
   constructor(config: RaftConfig) {
     this.#raft = new Raft(config)
@@ -131,13 +138,13 @@ export class RawNode {
   }
 
   /** As if time had passed without a leader. One that is there has two ticks left to be heard. */
-  skipWait(): void {
+  fastForwardElection(): void {
     this.#raft.electionElapsed = Math.max(0, this.#raft.config.electionTicks - 2)
   }
 
   /** Start an election now. */
   campaign(): void {
-    hup(this.#raft, this.#raft.config.preVote ? 'preElection' : 'election')
+    campaignIfEligible(this.#raft, this.#raft.config.preVote ? 'preElection' : 'election')
   }
 
   /** False: dropped, because there is no leader, a transfer is under way, or too much waits. */
@@ -154,15 +161,15 @@ export class RawNode {
   /** Called while a committed change is applied; node_id 0n: the server refused it, no effect. */
   applyConfChange(change: ConfChange): ConfState {
     const raft = this.#raft
-    raft.switchTo(changedMembership(raft.tracker.membership, change))
-    if (raft.role === 'leader') membershipChanged(raft)
+    raft.setMembership(membershipAfterChange(raft.tracker.membership, change))
+    if (raft.role === 'leader') handleMembershipChange(raft)
     return raft.tracker.confState()
   }
 
   /** A message from the network. Types that only make sense inside a member are ignored. */
   step(message: Message): void {
     const { type, term, from } = message
-    if (!networkTypes.has(type) || from === nobody || from === this.#raft.id) return
+    if (!networkTypes.has(type) || from === noMember || from === this.#raft.id) return
     const isTermless = type === MessageType.MsgProp || type === MessageType.MsgReadIndex
     if (term === 0 && !isTermless) return
     if (responseTypes.has(type) && !this.#raft.tracker.progress.has(from)) return
@@ -172,7 +179,7 @@ export class RawNode {
   /** Ask for an index that is safe to read at; the answer is in a later ready().readStates. */
   readIndex(context: Buffer): void {
     const entry = { Type: EntryType.EntryNormal, Term: 0, Index: 0, Data: context }
-    step(this.#raft, localMessage(MessageType.MsgReadIndex, nobody, [entry]))
+    step(this.#raft, localMessage(MessageType.MsgReadIndex, noMember, [entry]))
   }
 
   /**
@@ -194,11 +201,14 @@ export class RawNode {
    */
   takeCommitted(): Pick<Ready, 'committedEntries' | 'hardState'> {
     const { log, config } = this.#raft
-    log.appliedTo(this.#out?.ready.committedEntries.at(-1)?.Index ?? 0)
-    const next = log.nextCommitted(config.messageBytesMax)
-    const change = next.findIndex(({ Type }) => Type !== EntryType.EntryNormal)
-    const committedEntries = change < 0 ? next : next.slice(0, change)
-    this.#applied(committedEntries)
+    log.appliedTo(this.#outstanding?.ready.committedEntries.at(-1)?.Index ?? 0)
+    const applicableEntries = log.nextCommitted(config.messageBytesMax)
+    const firstChangePosition = applicableEntries.findIndex(
+      ({ Type }) => Type !== EntryType.EntryNormal,
+    )
+    const committedEntries =
+      firstChangePosition < 0 ? applicableEntries : applicableEntries.slice(0, firstChangePosition)
+    this.#markApplied(committedEntries)
     if (log.applied <= this.#hardState.commit) return { committedEntries }
     return { committedEntries, hardState: { ...this.#hardState, commit: log.applied } }
   }
@@ -208,17 +218,17 @@ export class RawNode {
   }
 
   reportUnreachable(id: bigint): void {
-    if (this.#raft.role === 'leader') memberUnreachable(this.#raft, id)
+    if (this.#raft.role === 'leader') handleUnreachable(this.#raft, id)
   }
 
   reportSnapshot(id: bigint, ok: boolean): void {
-    if (this.#raft.role === 'leader') snapshotSent(this.#raft, id, ok)
+    if (this.#raft.role === 'leader') handleSnapshotStatus(this.#raft, id, ok)
   }
 
   /** False while a Ready is out that was not advanced yet. */
   hasReady(): boolean {
     const { log, messages, readStates, ownVote, isBroadcastDue } = this.#raft
-    if (this.#out) return false
+    if (this.#outstanding) return false
     return (
       messages.length > 0 ||
       log.unstable.entries.length > 0 ||
@@ -227,14 +237,14 @@ export class RawNode {
       readStates.length > 0 ||
       ownVote !== undefined ||
       isBroadcastDue ||
-      this.#isHardStateNew() ||
-      this.#isSoftStateNew()
+      this.#hasHardStateChanged() ||
+      this.#hasSoftStateChanged()
     )
   }
 
   ready(): Ready {
     const raft = this.#raft
-    assert(!this.#out, 'ready() before the last Ready was advanced')
+    assert(!this.#outstanding, 'ready() before the last Ready was advanced')
     if (raft.isBroadcastDue) broadcastAppends(raft)
     raft.readOnly.closeRound()
     const { snapshot } = raft.log.unstable
@@ -245,13 +255,14 @@ export class RawNode {
       messages: raft.messages,
       readStates: raft.readStates,
     }
-    ready.mustSync = ready.entries.length > 0 || snapshot !== undefined || this.#isVoteNew()
+    ready.mustSync =
+      ready.entries.length > 0 || snapshot !== undefined || this.#hasTermOrVoteChanged()
     if (snapshot) ready.snapshot = snapshot
-    if (this.#isHardStateNew()) this.#hardState = ready.hardState = raft.hardState()
-    if (this.#isSoftStateNew()) {
+    if (this.#hasHardStateChanged()) this.#hardState = ready.hardState = raft.hardState()
+    if (this.#hasSoftStateChanged()) {
       this.#softState = ready.softState = { leader: raft.leader, role: raft.role }
     }
-    this.#out = { ready, ownVote: raft.ownVote }
+    this.#outstanding = { ready, ownVote: raft.ownVote }
     raft.messages = []
     raft.readStates = []
     raft.ownVote = undefined
@@ -261,15 +272,18 @@ export class RawNode {
   /** All of the Ready is done: saved, in the Storage, sent, applied. */
   advance(ready: Ready): void {
     const raft = this.#raft
-    assert(this.#out?.ready === ready, 'advance() of another Ready than the one that is out')
-    const { ownVote } = this.#out
-    this.#out = undefined
-    this.#saved(ready)
+    assert(
+      this.#outstanding?.ready === ready,
+      'advance() of another Ready than the one that is out',
+    )
+    const { ownVote } = this.#outstanding
+    this.#outstanding = undefined
+    this.#markSaved(ready)
     // The vote counts from now on, if it is still for the same campaign.
     if (ownVote && ownVote.term === raft.term && ownVote.role === raft.role) {
       countVote(raft, raft.id, true)
     }
-    if (raft.role === 'leader') acknowledgeOwn(raft)
+    if (raft.role === 'leader') acknowledgeSelf(raft)
   }
 
   /** As in status(), which costs too much to be asked for every answer. */
@@ -277,7 +291,7 @@ export class RawNode {
     return this.#raft.term
   }
 
-  status(): Status {
+  status(): RaftStatus {
     const { id, term, vote, role, leader, leadTransferee, log } = this.#raft
     const { committed: commit, applied } = log
     const progress = this.#progressViews()
@@ -291,37 +305,37 @@ export class RawNode {
     return step(raft, localMessage(MessageType.MsgProp, raft.id, [entry]))
   }
 
-  #saved({ entries, snapshot, committedEntries }: Ready): void {
+  #markSaved({ entries, snapshot, committedEntries }: Ready): void {
     const raft = this.#raft
     const { log } = raft
     const last = entries.at(-1)
     if (last) log.unstable.stableTo(last.Index, last.Term)
     if (snapshot) {
-      const { index } = metadataOf(snapshot)
+      const { index } = snapshotMetadata(snapshot)
       log.unstable.stableSnapshotTo(index)
       log.appliedTo(index)
     }
-    this.#applied(committedEntries)
+    this.#markApplied(committedEntries)
   }
 
-  #applied(entries: readonly Entry[]): void {
+  #markApplied(entries: readonly Entry[]): void {
     const raft = this.#raft
     raft.log.appliedTo(entries.at(-1)?.Index ?? 0)
     if (raft.uncommittedBytes > 0) {
-      raft.uncommittedBytes = Math.max(0, raft.uncommittedBytes - dataBytes(entries))
+      raft.uncommittedBytes = Math.max(0, raft.uncommittedBytes - payloadBytes(entries))
     }
   }
 
-  #isVoteNew(): boolean {
+  #hasTermOrVoteChanged(): boolean {
     const { term, vote } = this.#raft
     return term !== this.#hardState.term || vote !== this.#hardState.vote
   }
 
-  #isHardStateNew(): boolean {
-    return this.#isVoteNew() || this.#raft.log.committed !== this.#hardState.commit
+  #hasHardStateChanged(): boolean {
+    return this.#hasTermOrVoteChanged() || this.#raft.log.committed !== this.#hardState.commit
   }
 
-  #isSoftStateNew(): boolean {
+  #hasSoftStateChanged(): boolean {
     const { leader, role } = this.#raft
     return leader !== this.#softState.leader || role !== this.#softState.role
   }
@@ -332,8 +346,8 @@ export class RawNode {
     for (const [id, progress] of this.#raft.tracker.progress) {
       const { match, next, state, isLearner, recentActive, isPaused, pendingSnapshot } = progress
       const inflightCount = progress.inflights.count
-      const flow = { isPaused, pendingSnapshot, inflightCount }
-      views.set(id, { match, next, state, isLearner, recentActive, ...flow })
+      const flowControl = { isPaused, pendingSnapshot, inflightCount }
+      views.set(id, { match, next, state, isLearner, recentActive, ...flowControl })
     }
     return views
   }
@@ -342,7 +356,7 @@ export class RawNode {
 /** Term 0: it comes from inside this member. */
 const localMessage = (type: MessageType, from: bigint, entries: Entry[]): Message => ({
   type,
-  to: nobody,
+  to: noMember,
   from,
   term: 0,
   logTerm: 0,

@@ -23,8 +23,8 @@ export class ReadOnly {
   #waiting: WaitingRead[] = []
   #round = 0
   /** The heartbeats of the newest round have not left yet. */
-  #isOpen = false
-  readonly #acks = new Map<bigint, number>()
+  #isRoundOpen = false
+  readonly #ackedRounds = new Map<bigint, number>()
 
   get waitingCount(): number {
     return this.#waiting.length
@@ -32,16 +32,16 @@ export class ReadOnly {
 
   /** True if this read opens a round, so that heartbeats have to go out. */
   add(request: Message, index: number): boolean {
-    const opens = !this.#isOpen
-    if (opens) this.#round++
-    this.#isOpen = true
+    const startsRound = !this.#isRoundOpen
+    if (startsRound) this.#round++
+    this.#isRoundOpen = true
     this.#waiting.push({ request, index, round: this.#round })
-    return opens
+    return startsRound
   }
 
   /** The messages made so far leave now: later reads need a round of their own. */
   closeRound(): void {
-    this.#isOpen = false
+    this.#isRoundOpen = false
   }
 
   /** For any heartbeat while reads wait: a lost round is so repeated by the next beat. */
@@ -55,14 +55,14 @@ export class ReadOnly {
   acknowledge(from: bigint, context: Buffer): void {
     if (context.length !== 8) return
     const round = Number(context.readBigUInt64LE()) // a count of ours, far below 2^53
-    if (round > this.#round || round <= (this.#acks.get(from) ?? 0)) return
-    this.#acks.set(from, round)
+    if (round > this.#round || round <= (this.#ackedRounds.get(from) ?? 0)) return
+    this.#ackedRounds.set(from, round)
   }
 
   /** Takes out the reads that a majority has confirmed; the leader confirms its own rounds. */
-  confirmed(voters: readonly bigint[], self: bigint): WaitingRead[] {
+  takeConfirmed(voters: readonly bigint[], selfId: bigint): WaitingRead[] {
     const round = committedIndex(voters, (id) =>
-      id === self ? this.#round : (this.#acks.get(id) ?? 0),
+      id === selfId ? this.#round : (this.#ackedRounds.get(id) ?? 0),
     )
     const count = this.#waiting.findIndex((read) => read.round > round)
     return this.#waiting.splice(0, count < 0 ? this.#waiting.length : count)

@@ -1,11 +1,11 @@
 // step.ts: where messages and ticks enter: first the rules about terms and
 // votes, which are the same for all roles, then on to the role.
 import { type Message, MessageType } from '../../protocol/etcd/gen/raft.js'
-import { campaignTransfer, hup, stepCandidate } from './candidate.js'
+import { campaignIfEligible, campaignTransfer, stepCandidate } from './candidate.js'
 import { describeMessage } from './describe.js'
 import { stepFollower } from './follower.js'
 import { stepLeader, tickLeader } from './leader.js'
-import { nobody, type Raft } from './raft.js'
+import { noMember, type Raft } from './raft.js'
 
 export function tick(raft: Raft): void {
   if (raft.role === 'leader') {
@@ -15,25 +15,25 @@ export function tick(raft: Raft): void {
   raft.electionElapsed++
   if (raft.electionElapsed < raft.electionTimeout || !raft.canCampaign()) return
   raft.electionElapsed = 0
-  hup(raft, raft.config.preVote ? 'preElection' : 'election')
+  campaignIfEligible(raft, raft.config.preVote ? 'preElection' : 'election')
 }
 
 /** False: a proposal in the message was dropped. */
 export function step(raft: Raft, message: Message): boolean {
   // Term 0: a proposal or a request to read, bound to no term.
-  if (message.term > raft.term && !admitsHigherTerm(raft, message)) return true
+  if (message.term > raft.term && !handleHigherTerm(raft, message)) return true
   if (message.term > 0 && message.term < raft.term) {
-    answerLowerTerm(raft, message)
+    handleLowerTerm(raft, message)
     return true
   }
   switch (message.type) {
     case MessageType.MsgVote:
     case MessageType.MsgPreVote:
-      answerVote(raft, message)
+      handleVoteRequest(raft, message)
       return true
     case MessageType.MsgTimeoutNow:
       // The leader wants this member in its place. One that campaigns already goes on.
-      if (raft.role === 'follower') hup(raft, 'transfer')
+      if (raft.role === 'follower') campaignIfEligible(raft, 'transfer')
       return true
     default:
       return stepRole(raft, message)
@@ -47,7 +47,7 @@ function stepRole(raft: Raft, message: Message): boolean {
 }
 
 /** False: the message is ignored. Otherwise this member may be a follower in its term now. */
-function admitsHigherTerm(raft: Raft, message: Message): boolean {
+function handleHigherTerm(raft: Raft, message: Message): boolean {
   const { type } = message
   const isVote = type === MessageType.MsgVote || type === MessageType.MsgPreVote
   if (isVote && isInLease(raft) && !campaignTransfer.equals(message.context ?? Buffer.alloc(0))) {
@@ -59,21 +59,21 @@ function admitsHigherTerm(raft: Raft, message: Message): boolean {
   if (type === MessageType.MsgPreVoteResp && !message.reject) return true
   const isFromLeader =
     type === MessageType.MsgApp || type === MessageType.MsgHeartbeat || type === MessageType.MsgSnap
-  raft.becomeFollower(message.term, isFromLeader ? message.from : nobody)
+  raft.becomeFollower(message.term, isFromLeader ? message.from : noMember)
   return true
 }
 
 /** A leader was heard of within the shortest election timeout (raft dissertation, 4.2.3). */
 function isInLease(raft: Raft): boolean {
   const { checkQuorum, electionTicks } = raft.config
-  return checkQuorum && raft.leader !== nobody && raft.electionElapsed < electionTicks
+  return checkQuorum && raft.leader !== noMember && raft.electionElapsed < electionTicks
 }
 
-function answerLowerTerm(raft: Raft, message: Message): void {
+function handleLowerTerm(raft: Raft, message: Message): void {
   const { type, from: to } = message
   const { checkQuorum, preVote } = raft.config
-  const isLeaders = type === MessageType.MsgApp || type === MessageType.MsgHeartbeat
-  if (isLeaders && (checkQuorum || preVote)) {
+  const isFromLeader = type === MessageType.MsgApp || type === MessageType.MsgHeartbeat
+  if (isFromLeader && (checkQuorum || preVote)) {
     // A leader of an old term, or this member rose alone and nobody heeds its
     // votes (isInLease): only its term in an answer ends that.
     raft.send({ type: MessageType.MsgAppResp, to })
@@ -86,13 +86,13 @@ function answerLowerTerm(raft: Raft, message: Message): void {
 }
 
 /** Learners answer too: one may be a voter without knowing it yet, and its vote be needed. */
-function answerVote(raft: Raft, message: Message): void {
+function handleVoteRequest(raft: Raft, message: Message): void {
   const { from: to, index, logTerm, term } = message
   const isPreVote = message.type === MessageType.MsgPreVote
   const type = isPreVote ? MessageType.MsgPreVoteResp : MessageType.MsgVoteResp
   const canVote =
     raft.vote === to ||
-    (raft.vote === nobody && raft.leader === nobody) ||
+    (raft.vote === noMember && raft.leader === noMember) ||
     (isPreVote && term > raft.term)
   const granted = canVote && raft.log.isUpToDate({ index, term: logTerm })
   raft.trace?.(`${granted ? 'grants' : 'refuses'} ${describeMessage(message)}`)

@@ -65,7 +65,7 @@ export class MemoryStorage implements Storage {
   #snapshot: Snapshot | undefined
   #confState: ConfState = emptyConfState()
   /** Index and term of the entry just before #entries[0]. */
-  #before = { index: 0, term: 0 }
+  #lastCompacted = { index: 0, term: 0 }
   #entries: Entry[] = []
   /** Of #entries, as entriesBytes() counts. */
   bytes = 0
@@ -75,7 +75,7 @@ export class MemoryStorage implements Storage {
   }
 
   entries(lo: number, hi: number, bytesMax: number): Entry[] {
-    const { index } = this.#before
+    const { index } = this.#lastCompacted
     assert(
       index < lo && lo <= hi && hi <= this.lastIndex() + 1,
       `entries [${lo}, ${hi}) asked, [${index + 1}, ${this.lastIndex() + 1}) kept`,
@@ -84,16 +84,16 @@ export class MemoryStorage implements Storage {
   }
 
   term(index: number): number | undefined {
-    if (index === this.#before.index) return this.#before.term
-    return this.#entries[index - this.#before.index - 1]?.Term
+    if (index === this.#lastCompacted.index) return this.#lastCompacted.term
+    return this.#entries[index - this.#lastCompacted.index - 1]?.Term
   }
 
   firstIndex(): number {
-    return this.#before.index + 1
+    return this.#lastCompacted.index + 1
   }
 
   lastIndex(): number {
-    return this.#before.index + this.#entries.length
+    return this.#lastCompacted.index + this.#entries.length
   }
 
   snapshot(): Snapshot | undefined {
@@ -102,14 +102,14 @@ export class MemoryStorage implements Storage {
 
   /** Index of the first entry of the longest tail that counts for at most so many bytes. */
   tailWithin(bytesMax: number): number {
-    let rest = this.bytes
-    let at = 0
-    for (; rest > bytesMax; at++) {
-      const entry = this.#entries[at]
+    let remainingBytes = this.bytes
+    let offset = 0
+    for (; remainingBytes > bytesMax; offset++) {
+      const entry = this.#entries[offset]
       if (entry === undefined) break
-      rest -= entryBytes(entry)
+      remainingBytes -= entryBytes(entry)
     }
-    return this.firstIndex() + at
+    return this.firstIndex() + offset
   }
 
   setHardState(hardState: HardState): void {
@@ -120,19 +120,19 @@ export class MemoryStorage implements Storage {
   append(entries: readonly Entry[]): void {
     const first = entries[0]
     if (first === undefined) return
-    const keep = first.Index - this.firstIndex()
-    if (keep < 0) {
+    const keepCount = first.Index - this.firstIndex()
+    if (keepCount < 0) {
       // The start of the batch is compacted here already.
-      this.append(entries.slice(-keep))
+      this.append(entries.slice(-keepCount))
       return
     }
     assert(
-      keep <= this.#entries.length,
+      keepCount <= this.#entries.length,
       `entry ${first.Index} leaves a hole after ${this.lastIndex()}`,
     )
-    if (keep < this.#entries.length) {
-      this.bytes -= entriesBytes(this.#entries.slice(keep))
-      this.#entries = this.#entries.slice(0, keep)
+    if (keepCount < this.#entries.length) {
+      this.bytes -= entriesBytes(this.#entries.slice(keepCount))
+      this.#entries = this.#entries.slice(0, keepCount)
     }
     for (const entry of entries) this.#entries.push(entry)
     this.bytes += entriesBytes(entries)
@@ -140,10 +140,10 @@ export class MemoryStorage implements Storage {
 
   /** Replaces everything by a snapshot that a leader sent, or that the disk held. */
   applySnapshot(snapshot: Snapshot): void {
-    const { index, term, conf_state } = metadataOf(snapshot)
+    const { index, term, conf_state } = snapshotMetadata(snapshot)
     this.#snapshot = snapshot
     this.#confState = conf_state ?? emptyConfState()
-    this.#before = { index, term }
+    this.#lastCompacted = { index, term }
     this.#entries = []
     this.bytes = 0
   }
@@ -167,14 +167,14 @@ export class MemoryStorage implements Storage {
       term !== undefined,
       `compact to ${index}, log is [${this.firstIndex()}, ${this.lastIndex()}]`,
     )
-    const count = index - this.#before.index
+    const count = index - this.#lastCompacted.index
     this.bytes -= entriesBytes(this.#entries.slice(0, count))
     this.#entries = this.#entries.slice(count)
-    this.#before = { index, term }
+    this.#lastCompacted = { index, term }
   }
 }
 
-export function metadataOf(snapshot: Snapshot): {
+export function snapshotMetadata(snapshot: Snapshot): {
   index: number
   term: number
   conf_state: ConfState | undefined

@@ -2,12 +2,12 @@
 // each one is, and who has voted in the election under way.
 
 import type { ConfState } from '../../protocol/etcd/gen/raft.js'
-import { confState, type Membership } from './conf-change.js'
+import { type Membership, toConfState } from './conf-change.js'
 import type { InflightLimits } from './inflights.js'
 import { Progress } from './progress.js'
 import { committedIndex, type VoteResult, voteResult } from './quorum.js'
 
-export class Tracker {
+export class ProgressTracker {
   readonly #inflightLimits: InflightLimits
   #membership: Membership = { voters: [], learners: [] }
   /** Of every voter and learner, by ascending id: loops over it emit messages in that order. */
@@ -31,7 +31,7 @@ export class Tracker {
   }
 
   confState(): ConfState {
-    return confState(this.#membership)
+    return toConfState(this.#membership)
   }
 
   isVoter(id: bigint): boolean {
@@ -39,27 +39,28 @@ export class Tracker {
   }
 
   /** Newcomers start as probes at lastIndex; those who stay keep what is known of them. */
-  switchTo(membership: Membership, lastIndex: number): void {
-    const before = this.#progress
-    const after = new Map<bigint, Progress>()
+  setMembership(membership: Membership, lastIndex: number): void {
+    const oldProgress = this.#progress
+    const newProgress = new Map<bigint, Progress>()
     const learners = new Set(membership.learners)
     const ids = [...membership.voters, ...membership.learners]
     for (const id of ids.sort((a, b) => (a < b ? -1 : 1))) {
       const isLearner = learners.has(id)
       // Active at first, so that the next check for a quorum gives it time to speak up.
-      const progress = before.get(id) ?? this.#fresh(Math.max(lastIndex, 1), isLearner, true)
+      const progress =
+        oldProgress.get(id) ?? this.#newProgress(Math.max(lastIndex, 1), isLearner, true)
       progress.isLearner = isLearner
-      after.set(id, progress)
+      newProgress.set(id, progress)
     }
     this.#membership = membership
-    this.#progress = after
+    this.#progress = newProgress
   }
 
   /** A new term: nothing is known of any log. */
   reset(next: number): void {
     this.resetVotes()
     for (const [id, { isLearner }] of this.#progress) {
-      this.#progress.set(id, this.#fresh(next, isLearner, false))
+      this.#progress.set(id, this.#newProgress(next, isLearner, false))
     }
   }
 
@@ -69,10 +70,10 @@ export class Tracker {
   }
 
   /** Has a majority, this member included, been heard of lately? */
-  isQuorumActive(self: bigint): boolean {
+  isQuorumActive(selfId: bigint): boolean {
     const active = new Map<bigint, boolean>()
     for (const id of this.voters) {
-      active.set(id, id === self || this.#progress.get(id)?.recentActive === true)
+      active.set(id, id === selfId || this.#progress.get(id)?.recentActive === true)
     }
     return voteResult(this.voters, active) === 'won'
   }
@@ -87,7 +88,7 @@ export class Tracker {
     return voteResult(this.voters, this.#votes)
   }
 
-  #fresh(next: number, isLearner: boolean, recentActive: boolean): Progress {
+  #newProgress(next: number, isLearner: boolean, recentActive: boolean): Progress {
     const inflightLimits = this.#inflightLimits
     return new Progress({ next, isLearner, recentActive, inflightLimits })
   }

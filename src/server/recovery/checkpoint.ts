@@ -12,18 +12,18 @@ import * as schema from '../../storage/schema.js'
 import type { Membership } from '../membership/membership.js'
 
 /** Everything that the buckets hold, and who watches the keys. */
-export interface State extends AppliedState {
+export interface MemberState extends AppliedState {
   hub: WatchHub
   membership: Membership
 }
 
-export interface Position {
+export interface LogPosition {
   index: number
   term: number
 }
 
 /** What a database on disk has, which is going to be added to. */
-export interface Saved {
+export interface SavedRevisions {
   /** It has the records of all revisions up to this one, even those that were removed since. */
   readonly revision: number
   /** The compaction whose removals it has seen; a later one is left to who opens it. */
@@ -31,10 +31,16 @@ export interface Saved {
 }
 
 /** The ten buckets by name, as they are now. Of the keys only what `saved` lacks. */
-export function captureBuckets(state: State, position: Position, saved?: Saved): Bucket[] {
+export function captureBuckets(
+  state: MemberState,
+  position: LogPosition,
+  saved?: SavedRevisions,
+): Bucket[] {
   const auth = state.auth.records()
   const items: Record<(typeof schema.bucketNames)[number], Iterable<Item>> = {
-    alarm: state.alarms.list().map((alarm) => ({ key: schema.alarmKey(alarm), value: nothing })),
+    alarm: state.alarms
+      .list()
+      .map((alarm) => ({ key: schema.alarmKey(alarm), value: emptyBuffer })),
     auth: authItems(auth),
     authRoles: auth.roles.map((role) => ({ key: role.name, value: schema.encodeRole(role) })),
     authUsers: auth.users.map((user) => ({ key: user.name, value: schema.encodeUser(user) })),
@@ -48,7 +54,7 @@ export function captureBuckets(state: State, position: Position, saved?: Saved):
   return schema.bucketNames.map((name) => ({ name, items: items[name] }))
 }
 
-const nothing = Buffer.alloc(0)
+const emptyBuffer = Buffer.alloc(0)
 
 /**
  * Iterated anew each time, over a view taken once: the list only grows at its end, and a
@@ -70,7 +76,7 @@ function keyItems(store: Store, from: number): Iterable<Item> {
 }
 
 function leaseItems(lessor: Lessor): Item[] {
-  return inKeyOrder(
+  return sortByKey(
     lessor
       .records()
       .map((lease) => ({ key: schema.leaseKey(lease.id), value: schema.encodeLease(lease) })),
@@ -99,45 +105,52 @@ function clusterItems({ agreedVersion, downgrade }: Membership): Item[] {
 }
 
 function memberItems(membership: Membership): Item[] {
-  return inKeyOrder(
+  return sortByKey(
     membership.list().map((member) => ({
-      key: Buffer.from(schema.memberHex(member.id)),
+      key: Buffer.from(schema.formatMemberHex(member.id)),
       value: Buffer.from(schema.encodeMember(member)),
     })),
   )
 }
 
 function removedItems(membership: Membership): Item[] {
-  return inKeyOrder(
+  return sortByKey(
     membership
       .removedIds()
-      .map((id) => ({ key: Buffer.from(schema.memberHex(id)), value: schema.removedMember })),
+      .map((id) => ({
+        key: Buffer.from(schema.formatMemberHex(id)),
+        value: schema.removedMemberValue,
+      })),
   )
 }
 
-function metaItems({ store }: State, position: Position, saved: Saved = store): Item[] {
+function metaItems(
+  { store }: MemberState,
+  position: LogPosition,
+  saved: SavedRevisions = store,
+): Item[] {
   const items: Item[] = [
     { key: schema.metaKey.consistentIndex, value: schema.encodeUint64(position.index) },
     { key: schema.metaKey.term, value: schema.encodeUint64(position.term) },
   ]
-  const { scheduledCompactRevision: scheduled } = store
-  const { finishedCompactRevision: finished } = saved
-  if (scheduled > 0) {
+  const { scheduledCompactRevision: scheduledRevision } = store
+  const { finishedCompactRevision: finishedRevision } = saved
+  if (scheduledRevision > 0) {
     items.push({
       key: schema.metaKey.scheduledCompactRevision,
-      value: schema.encodeRevision(scheduled, 0),
+      value: schema.encodeRevision(scheduledRevision, 0),
     })
   }
-  if (finished > 0) {
+  if (finishedRevision > 0) {
     items.push({
       key: schema.metaKey.finishedCompactRevision,
-      value: schema.encodeRevision(finished, 0),
+      value: schema.encodeRevision(finishedRevision, 0),
     })
   }
-  return inKeyOrder(items)
+  return sortByKey(items)
 }
 
-const inKeyOrder = (items: Item[]): Item[] => items.sort((a, b) => Buffer.compare(a.key, b.key))
+const sortByKey = (items: Item[]): Item[] => items.sort((a, b) => Buffer.compare(a.key, b.key))
 
 /** The cluster as a .snap file describes it. */
 export function snapTree(membership: Membership) {

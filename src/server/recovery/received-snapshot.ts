@@ -9,14 +9,14 @@
 
 import type { Files } from '../../platform/files.js'
 import type { Message, Snapshot } from '../../protocol/etcd/gen/raft.js'
-import { snapOf, writeRaftSnapshot } from '../../storage/snap-file.js'
-import { settleMembers } from '../membership/settled-members.js'
+import { fromRaftSnapshot, writeRaftSnapshot } from '../../storage/snap-file.js'
+import { reconcileMembers } from '../membership/reconcile-members.js'
 import type { Platform } from '../platform.js'
-import type { Position } from './checkpoint.js'
-import type { Recovered } from './recover.js'
-import { adoptDatabase, receivedEnding, receivedName, restoreState } from './restore-state.js'
+import type { LogPosition } from './checkpoint.js'
+import type { RecoveredMember } from './recover.js'
+import { adoptDatabase, receivedDbName, receivedDbSuffix, restoreState } from './restore-state.js'
 
-const partEnding = '.part'
+const partialSuffix = '.part'
 
 /** Saves the body of a MsgSnap, lastingly. @throws when it broke off or cannot be saved */
 type ReceiveDatabase = (message: Message, body: AsyncIterable<Buffer>) => Promise<void>
@@ -27,24 +27,28 @@ type ReceiveDatabase = (message: Message, body: AsyncIterable<Buffer>) => Promis
  * whole of the other; so the second is refused, and the leader asks again soon.
  */
 export function databaseReceiver(snapDir: string, files: Files): ReceiveDatabase {
-  const underWay = new Set<string>()
+  const filesInProgress = new Set<string>()
   return async ({ snapshot }, body) => {
-    const file = `${snapDir}/${receivedName(indexOf(snapshot))}`
-    if (underWay.has(file)) throw new Error('this snapshot is being received already')
-    underWay.add(file)
+    const file = `${snapDir}/${receivedDbName(snapshotIndexOf(snapshot))}`
+    if (filesInProgress.has(file)) throw new Error('this snapshot is being received already')
+    filesInProgress.add(file)
     try {
-      await receive(file, body, files)
+      await writeReceivedFile(file, body, files)
       await files.syncDir(snapDir)
     } finally {
-      underWay.delete(file)
+      filesInProgress.delete(file)
     }
   }
 }
 
-async function receive(file: string, body: AsyncIterable<Buffer>, files: Files): Promise<void> {
-  const part = `${file}${partEnding}`
-  await files.remove(part)
-  const handle = await files.open(part, 'create')
+async function writeReceivedFile(
+  file: string,
+  body: AsyncIterable<Buffer>,
+  files: Files,
+): Promise<void> {
+  const partialFile = `${file}${partialSuffix}`
+  await files.remove(partialFile)
+  const handle = await files.open(partialFile, 'create')
   try {
     let position = 0
     for await (const chunk of body) {
@@ -55,13 +59,13 @@ async function receive(file: string, body: AsyncIterable<Buffer>, files: Files):
   } finally {
     await handle.close()
   }
-  await files.rename(part, file)
+  await files.rename(partialFile, file)
 }
 
 /** The log names a snapshot only after its file and its database are on disk. */
 export async function saveSnapshot(
   snapshot: Snapshot,
-  { snapDir, wal }: Recovered,
+  { snapDir, wal }: RecoveredMember,
   { files }: Platform,
 ): Promise<void> {
   if (snapDir === undefined || snapshot.metadata === undefined) return
@@ -73,31 +77,31 @@ export async function saveSnapshot(
 /** Replaces state and database by a snapshot that was saved; says where they stand now. */
 export async function installSnapshot(
   snapshot: Snapshot,
-  { snapDir, state, wal }: Recovered,
+  { snapDir, state, wal }: RecoveredMember,
   { files, log }: Platform,
-): Promise<Position> {
+): Promise<LogPosition> {
   if (snapDir === undefined) throw new Error('a snapshot came to a member without a directory')
-  const index = indexOf(snapshot)
+  const index = snapshotIndexOf(snapshot)
   // Not the term that the database names: etcd 3.4 writes none.
   const term = snapshot.metadata?.term ?? 0
-  await restoreState(`${snapDir}/${receivedName(index)}`, state, files)
-  settleMembers(state.membership, snapOf(snapshot), [])
+  await restoreState(`${snapDir}/${receivedDbName(index)}`, state, files)
+  reconcileMembers(state.membership, fromRaftSnapshot(snapshot), [])
   await adoptDatabase(snapDir, index, files)
-  await removeOlder(snapDir, index, files)
+  await removeStaleDatabases(snapDir, index, files)
   await wal.release(index)
   log.info('applied snapshot', { 'snapshot-index': index })
   return { index, term }
 }
 
 /** Databases that raft had no use for, and parts of some: each is as large as the whole state. */
-async function removeOlder(snapDir: string, index: number, files: Files): Promise<void> {
-  const newest = receivedName(index)
+async function removeStaleDatabases(snapDir: string, index: number, files: Files): Promise<void> {
+  const newestName = receivedDbName(index)
   for (const name of await files.list(snapDir)) {
-    const [received] = name.split(partEnding)
-    if (received?.endsWith(receivedEnding) && received <= newest) {
+    const [baseName] = name.split(partialSuffix)
+    if (baseName?.endsWith(receivedDbSuffix) && baseName <= newestName) {
       await files.remove(`${snapDir}/${name}`)
     }
   }
 }
 
-const indexOf = (snapshot: Snapshot | undefined): number => snapshot?.metadata?.index ?? 0
+const snapshotIndexOf = (snapshot: Snapshot | undefined): number => snapshot?.metadata?.index ?? 0

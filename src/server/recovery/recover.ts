@@ -6,39 +6,39 @@
 
 import type { Files } from '../../platform/files.js'
 import * as raft from '../../protocol/etcd/gen/raft.js'
-import { newState } from '../../storage/apply/state.js'
-import { Passwords } from '../../storage/auth/password.js'
-import type { Tokens } from '../../storage/auth/token.js'
+import { createAppliedState } from '../../storage/apply/state.js'
+import { PasswordHasher } from '../../storage/auth/password.js'
+import type { TokenProvider } from '../../storage/auth/token.js'
 import { openDatabase } from '../../storage/bbolt/reader.js'
 import { type Bucket, saveDatabase } from '../../storage/bbolt/writer.js'
 import type { DataDir } from '../../storage/data-dir.js'
 import { DataDirError } from '../../storage/errors.js'
-import { addMember, clusterId, firstEntries } from '../../storage/initial-cluster.js'
+import { addMemberConfChange, bootstrapEntries, clusterId } from '../../storage/initial-cluster.js'
 import { minTtlSeconds } from '../../storage/lease/lessor.js'
 import { WatchHub } from '../../storage/mvcc/watch-hub.js'
 import { decodeUint64, type MemberRecord, metaKey } from '../../storage/schema.js'
-import { newestSnapshot, type SnapFile } from '../../storage/snap-file.js'
-import { checkStorage } from '../../storage/storage-version.js'
-import { walSnapshots } from '../../storage/wal/reader.js'
+import { findNewestSnapshot, type SnapFile } from '../../storage/snap-file.js'
+import { checkStorageVersion } from '../../storage/storage-version.js'
 import {
   type OpenedWal,
   openWal,
   prepareWal,
   type Wal,
   type WalOptions,
-} from '../../storage/wal/writer.js'
-import { ConfigError, firstMembers, type ServerConfig } from '../config.js'
-import type { Joined } from '../membership/join.js'
+} from '../../storage/wal/open.js'
+import { readWalSnapshots } from '../../storage/wal/reader.js'
+import { ConfigError, initialClusterMembers, type ServerConfig } from '../config.js'
+import type { JoinResult } from '../membership/join.js'
 import { Membership } from '../membership/membership.js'
-import { membershipAt, settleMembers } from '../membership/settled-members.js'
+import { membershipAtSnapshot, reconcileMembers } from '../membership/reconcile-members.js'
 import type { Platform } from '../platform.js'
 import { MemoryStorage } from '../raft/storage.js'
-import { captureBuckets, type Position, type State } from './checkpoint.js'
-import { adoptDatabase, receivedName, restoreState } from './restore-state.js'
+import { captureBuckets, type LogPosition, type MemberState } from './checkpoint.js'
+import { adoptDatabase, receivedDbName, restoreState } from './restore-state.js'
 
 /** A member that is ready to take part: state at `consistent`, log after `snapshotIndex`. */
-export interface Recovered {
-  state: State
+export interface RecoveredMember {
+  state: MemberState
   memberId: bigint
   clusterId: bigint
   wal: Wal
@@ -48,69 +48,75 @@ export interface Recovered {
   /** Members that a joining one has heard of, until its own log names them. */
   remotes: readonly MemberRecord[]
   /** The members as they were at `snapshotIndex`. */
-  past: Membership
+  snapshotMembership: Membership
   /** Where raft begins to hand out entries. */
   snapshotIndex: number
   /** What the state contains already. */
-  consistent: Position
+  consistent: LogPosition
 }
 
 interface RecoverOptions extends WalOptions {
   /** Asks the other members, for a new member; undefined when the cluster is new too. */
-  join(config: ServerConfig): Promise<Joined | undefined>
+  join(config: ServerConfig): Promise<JoinResult | undefined>
 }
 
 /** Builds the empty state of a cluster; called once its id is known. */
-type NewState = (clusterId: bigint) => State
+type StateFactory = (clusterId: bigint) => MemberState
 
 /** @throws DataDirError, CorruptionError, ConfigError */
 export async function recoverMember(
   config: ServerConfig,
   dataDir: DataDir,
-  newState: NewState,
+  newState: StateFactory,
   options: RecoverOptions,
-): Promise<Recovered> {
+): Promise<RecoveredMember> {
   if (!dataDir.hasLog) return bootstrapMember(config, dataDir, newState, options)
   const { files } = options
-  if (dataDir.hasDb) await checkStorage(dataDir.dbFile, files)
-  const records = await walSnapshots(dataDir.walDir, options)
-  const snap = await newestSnapshot(dataDir.snapDir, records, options)
-  const opened = await openWal(dataDir.walDir, snap ?? { index: 0, term: 0 }, options)
-  const { nodeId, clusterId: cluster } = opened.metadata
-  const raftLog = config.forceNewCluster ? await standAlone(config, opened, snap) : opened
-  const state = newState(cluster)
-  const log = memoryLog(raftLog.hardState, raftLog.entries, snap)
-  const { index, term } = await restoreNewest(dataDir, state, snap, files)
+  if (dataDir.hasDb) await checkStorageVersion(dataDir.dbFile, files)
+  const records = await readWalSnapshots(dataDir.walDir, options)
+  const snap = await findNewestSnapshot(dataDir.snapDir, records, options)
+  const openedWal = await openWal(dataDir.walDir, snap ?? { index: 0, term: 0 }, options)
+  const { nodeId, clusterId: clusterIdValue } = openedWal.metadata
+  const raftLog = config.forceNewCluster
+    ? await forceNewCluster(config, openedWal, snap)
+    : openedWal
+  const state = newState(clusterIdValue)
+  const log = newMemoryLog(raftLog.hardState, raftLog.entries, snap)
+  const { index, term } = await restoreNewestDatabase(dataDir, state, snap, files)
   // A database of etcd 3.4 names no term.
   const consistent = { index, term: log.term(index) ?? term }
-  checkPosition(dataDir, consistent, { snap, last: opened.wal.lastIndex })
-  const applied = opened.entries.filter(({ Index }) => Index <= consistent.index)
-  settleMembers(state.membership, snap, applied)
+  checkPosition(dataDir, consistent, { snap, last: openedWal.wal.lastIndex })
+  const appliedEntries = openedWal.entries.filter(({ Index }) => Index <= consistent.index)
+  reconcileMembers(state.membership, snap, appliedEntries)
   return {
     state,
     snapDir: dataDir.snapDir,
     memberId: nodeId,
-    clusterId: cluster,
-    wal: opened.wal,
+    clusterId: clusterIdValue,
+    wal: openedWal.wal,
     log,
     remotes: [],
-    past: membershipAt(snap, state.membership),
+    snapshotMembership: membershipAtSnapshot(snap, state.membership),
     snapshotIndex: snap?.index ?? 0,
     consistent,
   }
 }
 
 /** The log of a member that is to go on without the others. */
-async function standAlone(
+async function forceNewCluster(
   config: ServerConfig,
   { wal, metadata, hardState, entries }: OpenedWal,
   snap: SnapFile | undefined,
 ): Promise<{ hardState: raft.HardState; entries: readonly raft.Entry[] }> {
   const { name, initialAdvertisePeerUrls: peerUrls } = config
-  const own = { id: metadata.nodeId, name, peerUrls, clientUrls: [], isLearner: false }
+  const localMember = { id: metadata.nodeId, name, peerUrls, clientUrls: [], isLearner: false }
   const snapshotIndex = snap?.index ?? 0
-  const lone = loneLog(own, snap?.confState, { hardState, entries, snapshotIndex })
-  if (lone.appended.length === 0) return lone
+  const forcedLog = toSingleMemberLog(localMember, snap?.confState, {
+    hardState,
+    entries,
+    snapshotIndex,
+  })
+  if (forcedLog.appended.length === 0) return forcedLog
   // What was restored has a snapshot.
   if (hardState.term === 1 && snap === undefined) {
     throw new ConfigError(
@@ -118,23 +124,23 @@ async function standAlone(
         'start one that has data with this flag',
     )
   }
-  await wal.save(lone.hardState, lone.appended, true)
-  return lone
+  await wal.save(forcedLog.hardState, forcedLog.appended, true)
+  return forcedLog
 }
 
 /**
  * The state of the database, or of one that a leader sent when this member stopped before it had
  * taken its place. Without any, the log must have everything from its start.
  */
-async function restoreNewest(
+async function restoreNewestDatabase(
   { dbFile, snapDir, hasDb }: DataDir,
-  state: State,
+  state: MemberState,
   snap: SnapFile | undefined,
   files: Files,
-): Promise<Position> {
-  const own = hasDb ? await restoreState(dbFile, state, files) : { index: 0, term: 0 }
-  if (snap === undefined || snap.index <= own.index) return own
-  if (!(await files.exists(`${snapDir}/${receivedName(snap.index)}`))) return own
+): Promise<LogPosition> {
+  const dbPosition = hasDb ? await restoreState(dbFile, state, files) : { index: 0, term: 0 }
+  if (snap === undefined || snap.index <= dbPosition.index) return dbPosition
+  if (!(await files.exists(`${snapDir}/${receivedDbName(snap.index)}`))) return dbPosition
   await adoptDatabase(snapDir, snap.index, files)
   return restoreState(dbFile, state, files)
 }
@@ -143,18 +149,19 @@ async function restoreNewest(
 async function bootstrapMember(
   config: ServerConfig,
   dataDir: DataDir,
-  newState: NewState,
+  newState: StateFactory,
   options: RecoverOptions,
-): Promise<Recovered> {
+): Promise<RecoveredMember> {
   const { files, join } = options
-  if (dataDir.hasDb) await refuseLostLog(dataDir, files)
-  const joined = await join(config)
-  const born = joined === undefined ? newMember(config) : joiningMember(joined)
-  const state = newState(born.clusterId)
+  if (dataDir.hasDb) await rejectLostWal(dataDir, files)
+  const joinResult = await join(config)
+  const bootstrap =
+    joinResult === undefined ? newClusterBootstrap(config) : joinBootstrap(joinResult)
+  const state = newState(bootstrap.clusterId)
   const buckets = captureBuckets(state, { index: 0, term: 0 })
-  const wal = await firstFiles(dataDir, buckets, born, options)
-  const remotes = joined?.members ?? []
-  return { ...born, state, wal, snapDir: dataDir.snapDir, remotes, ...newborn(state) }
+  const wal = await createInitialFiles(dataDir, buckets, bootstrap, options)
+  const remotes = joinResult?.members ?? []
+  return { ...bootstrap, state, wal, snapDir: dataDir.snapDir, remotes, ...initialPositions(state) }
 }
 
 /**
@@ -162,46 +169,53 @@ async function bootstrapMember(
  * journal. They appear in an order that tells a first start which was cut short from a log that is
  * lost: first the log under its unfinished name, then the database, then the log as a log.
  */
-async function firstFiles(
+async function createInitialFiles(
   { dbFile, walDir }: DataDir,
   buckets: readonly Bucket[],
-  born: Born,
+  bootstrap: BootstrapData,
   options: WalOptions,
 ): Promise<Wal> {
-  const first = born.entries.length > 0 ? { first: born } : {}
-  const preparing = prepareWal(walDir, metadataOf(born), { ...options, ...first })
-  const saving = saveDatabase(dbFile, buckets, { files: options.files, after: preparing })
+  const first = bootstrap.entries.length > 0 ? { first: bootstrap } : {}
+  const walPromise = prepareWal(walDir, walMetadata(bootstrap), { ...options, ...first })
+  const databasePromise = saveDatabase(dbFile, buckets, { files: options.files, after: walPromise })
   // Nothing may write into the directory any more when the start has failed.
-  const [log, database] = await Promise.allSettled([preparing, saving])
-  if (log.status === 'rejected') throw log.reason
-  if (database.status === 'fulfilled') return log.value.publish()
-  await log.value.abandon()
-  throw database.reason
+  const [walResult, databaseResult] = await Promise.allSettled([walPromise, databasePromise])
+  if (walResult.status === 'rejected') throw walResult.reason
+  if (databaseResult.status === 'fulfilled') return walResult.value.publish()
+  await walResult.value.abandon()
+  throw databaseResult.reason
 }
 
-const metadataOf = ({ memberId, clusterId }: Born) => ({ nodeId: memberId, clusterId })
+const walMetadata = ({ memberId, clusterId }: BootstrapData) => ({ nodeId: memberId, clusterId })
 
 /** The same without a directory: nothing outlives the process. */
-export function memoryMember(config: ServerConfig, newState: NewState): Recovered {
-  const born = newMember(config)
-  const state = newState(born.clusterId)
-  return { ...born, state, wal: memoryWal(), snapDir: undefined, remotes: [], ...newborn(state) }
+export function bootstrapInMemory(config: ServerConfig, newState: StateFactory): RecoveredMember {
+  const bootstrap = newClusterBootstrap(config)
+  const state = newState(bootstrap.clusterId)
+  return {
+    ...bootstrap,
+    state,
+    wal: memoryWal(),
+    snapDir: undefined,
+    remotes: [],
+    ...initialPositions(state),
+  }
 }
 
-function newborn({ membership }: State) {
+function initialPositions({ membership }: MemberState) {
   const consistent = { index: 0, term: 0 }
-  const past = new Membership(membership.clusterId, membership)
-  return { snapshotIndex: 0, consistent, past }
+  const snapshotMembership = new Membership(membership.clusterId, membership)
+  return { snapshotIndex: 0, consistent, snapshotMembership }
 }
 
 /** Accepts everything and keeps nothing. */
 function memoryWal(): Wal {
-  const done = async () => {}
-  return { lastIndex: 0, save: done, saveSnapshot: done, release: done, close: done }
+  const noop = async () => {}
+  return { lastIndex: 0, save: noop, saveSnapshot: noop, release: noop, close: noop }
 }
 
 /** What a member starts from: its ids, and a log that says who the members are. */
-interface Born {
+interface BootstrapData {
   memberId: bigint
   clusterId: bigint
   hardState: raft.HardState
@@ -210,24 +224,24 @@ interface Born {
 }
 
 /** A member of a new cluster. */
-function newMember(config: ServerConfig): Born {
-  const members = firstMembers(config)
-  const own = members.find(({ name }) => name === config.name)
-  if (own === undefined) throw new ConfigError(`no member is called ${config.name}`)
-  const entries = firstEntries(members)
+function newClusterBootstrap(config: ServerConfig): BootstrapData {
+  const members = initialClusterMembers(config)
+  const localMember = members.find(({ name }) => name === config.name)
+  if (localMember === undefined) throw new ConfigError(`no member is called ${config.name}`)
+  const entries = bootstrapEntries(members)
   const hardState = { term: 1, vote: 0n, commit: entries.length }
-  const cluster = clusterId(members.map(({ id }) => id))
-  const log = memoryLog(hardState, entries, undefined)
-  return { memberId: own.id, clusterId: cluster, hardState, entries, log }
+  const clusterIdValue = clusterId(members.map(({ id }) => id))
+  const log = newMemoryLog(hardState, entries, undefined)
+  return { memberId: localMember.id, clusterId: clusterIdValue, hardState, entries, log }
 }
 
 /** A member of a cluster that exists: it knows nothing until a leader tells it. */
-function joiningMember({ memberId: own, clusterId: cluster }: Joined): Born {
+function joinBootstrap({ memberId, clusterId }: JoinResult): BootstrapData {
   const hardState = { term: 0, vote: 0n, commit: 0 }
-  return { memberId: own, clusterId: cluster, hardState, entries: [], log: new MemoryStorage() }
+  return { memberId, clusterId, hardState, entries: [], log: new MemoryStorage() }
 }
 
-function memoryLog(
+function newMemoryLog(
   hardState: raft.HardState,
   entries: readonly raft.Entry[],
   snap: SnapFile | undefined,
@@ -247,7 +261,7 @@ function memoryLog(
  * A database without a log is left behind by a first start that was cut short. Otherwise the log
  * is lost, and with it all that no checkpoint has. etcd notes no index before its first entry.
  */
-async function refuseLostLog({ dir, dbFile, walDir, hasUnfinishedLog }: DataDir, files: Files) {
+async function rejectLostWal({ dir, dbFile, walDir, hasUnfinishedLog }: DataDir, files: Files) {
   await using database = await openDatabase(dbFile, { files })
   const index = await database.get('meta', metaKey.consistentIndex)
   if (index === undefined || (hasUnfinishedLog && decodeUint64(index) === 0)) return
@@ -260,7 +274,7 @@ async function refuseLostLog({ dir, dbFile, walDir, hasUnfinishedLog }: DataDir,
 /** Neither a snapshot nor the database may tell of entries that the log does not have. */
 function checkPosition(
   { dbFile, walDir }: DataDir,
-  consistent: Position,
+  consistent: LogPosition,
   { snap, last }: { snap: SnapFile | undefined; last: number },
 ): void {
   if (snap !== undefined && snap.index > consistent.index) {
@@ -276,7 +290,7 @@ function checkPosition(
   }
 }
 
-interface LoneLog {
+interface SingleMemberLog {
   hardState: raft.HardState
   /** Those of the log, and behind them those that are new. */
   entries: raft.Entry[]
@@ -292,23 +306,23 @@ interface LoneLog {
  *
  * `confState` is in force before `entries`; `own` is added if it is not there.
  */
-function loneLog(
-  own: MemberRecord,
+function toSingleMemberLog(
+  localMember: MemberRecord,
   confState: raft.ConfState | undefined,
   log: { hardState: raft.HardState; entries: readonly raft.Entry[]; snapshotIndex: number },
-): LoneLog {
+): SingleMemberLog {
   const { term, vote } = log.hardState
   const ids = memberIds(confState, log.entries)
-  const changes = [...ids].filter((id) => id !== own.id).map(removal)
-  if (!ids.has(own.id)) changes.push(addMember(0n, own))
-  const last = log.entries.at(-1)?.Index ?? log.snapshotIndex
+  const changes = [...ids].filter((id) => id !== localMember.id).map(removeMemberChange)
+  if (!ids.has(localMember.id)) changes.push(addMemberConfChange(0n, localMember))
+  const lastIndex = log.entries.at(-1)?.Index ?? log.snapshotIndex
   const appended = changes.map((change, offset) => ({
     Type: raft.EntryType.EntryConfChange,
     Term: term,
-    Index: last + 1 + offset,
+    Index: lastIndex + 1 + offset,
     Data: Buffer.from(raft.ConfChange.encode(change).finish()),
   }))
-  const hardState = { term, vote, commit: last + appended.length }
+  const hardState = { term, vote, commit: lastIndex + appended.length }
   return { hardState, entries: [...log.entries, ...appended], appended }
 }
 
@@ -324,7 +338,7 @@ function memberIds(confState: raft.ConfState | undefined, entries: readonly raft
   return new Set([...ids].sort((a, b) => (a < b ? -1 : 1)))
 }
 
-function removal(id: bigint): raft.ConfChange {
+function removeMemberChange(id: bigint): raft.ConfChange {
   return { id: 0n, type: raft.ConfChangeType.ConfChangeRemoveNode, node_id: id }
 }
 
@@ -332,10 +346,15 @@ function removal(id: bigint): raft.ConfChange {
 export function emptyState(
   config: ServerConfig,
   clusterId: bigint,
-  { clock, random, tokens }: Pick<Platform, 'clock' | 'random'> & { tokens: Tokens },
-): State {
-  const passwords = new Passwords(config.bcryptCost, random)
-  const state = newState({ clock, minTtlSeconds: minTtlSeconds(config), tokens, passwords })
+  { clock, random, tokens }: Pick<Platform, 'clock' | 'random'> & { tokens: TokenProvider },
+): MemberState {
+  const passwords = new PasswordHasher(config.bcryptCost, random)
+  const state = createAppliedState({
+    clock,
+    minTtlSeconds: minTtlSeconds(config),
+    tokens,
+    passwords,
+  })
   const membership = new Membership(clusterId, { learnersMax: config.maxLearners })
   return { ...state, hub: new WatchHub(state.store), membership }
 }

@@ -2,35 +2,43 @@
 // checkpoint.ts wrote, or etcd.
 
 import type { Files } from '../../platform/files.js'
-import { attachKeys, collect, restoreAllButKeys } from '../../storage/apply/restore.js'
+import {
+  attachKeysToLeases,
+  decodeBucket,
+  restoreNonKeyState,
+} from '../../storage/apply/restore.js'
 import { type Database, openDatabase } from '../../storage/bbolt/reader.js'
 import * as schema from '../../storage/schema.js'
-import type { Position, State } from './checkpoint.js'
+import type { LogPosition, MemberState } from './checkpoint.js'
 
 /** Reads every bucket into the state; says which entry the database stands at. */
-export async function restoreState(dbFile: string, state: State, files: Files): Promise<Position> {
+export async function restoreState(
+  dbFile: string,
+  state: MemberState,
+  files: Files,
+): Promise<LogPosition> {
   await using database = await openDatabase(dbFile, { files })
   const meta = new Map<string, Buffer>()
-  for await (const { key, value } of items(database, 'meta')) meta.set(key.toString(), value)
-  await restoreAllButKeys(database, state)
-  const index = number(meta.get(schema.metaKey.consistentIndex.toString()))
+  for await (const { key, value } of bucketItems(database, 'meta')) meta.set(key.toString(), value)
+  await restoreNonKeyState(database, state)
+  const index = decodeNumber(meta.get(schema.metaKey.consistentIndex.toString()))
   // etcd 3.4 writes its first members before it counts entries; the log tells of them again.
   if (index > 0) await restoreMembers(database, state)
   await restoreKeys(database, state, meta)
   return {
     index,
-    term: number(meta.get(schema.metaKey.term.toString())),
+    term: decodeNumber(meta.get(schema.metaKey.term.toString())),
   }
 }
 
-async function restoreMembers(database: Database, { membership }: State): Promise<void> {
-  const members = await collect(database, 'members', ({ value }) => {
+async function restoreMembers(database: Database, { membership }: MemberState): Promise<void> {
+  const members = await decodeBucket(database, 'members', ({ value }) => {
     const member = schema.decodeMember(value.toString())
     if (member === undefined) return undefined
     const { promote: _, ...record } = member
     return record
   })
-  const removed = await collect(database, 'members_removed', ({ key }) =>
+  const removed = await decodeBucket(database, 'members_removed', ({ key }) =>
     schema.parseMemberHex(key.toString()),
   )
   membership.restore(members, removed)
@@ -42,14 +50,14 @@ async function restoreMembers(database: Database, { membership }: State): Promis
 
 async function restoreKeys(
   database: Database,
-  { store, lessor }: State,
+  { store, lessor }: MemberState,
   meta: ReadonlyMap<string, Buffer>,
 ): Promise<void> {
   const compactRevision = (key: Buffer) => {
     const value = meta.get(key.toString())
     return value === undefined ? -1 : (schema.decodeRevision(value)?.main ?? -1)
   }
-  const restoring = store.restoring({
+  const restorer = store.beginRestore({
     source: database.file,
     scheduledCompactRevision: compactRevision(schema.metaKey.scheduledCompactRevision),
     finishedCompactRevision: compactRevision(schema.metaKey.finishedCompactRevision),
@@ -57,14 +65,19 @@ async function restoreKeys(
   // There may be millions: a promise for each would take as long as all the rest.
   for await (const leaf of database.leaves('key')) {
     const { bytes } = leaf
-    for (let at = 0; at < leaf.count; at++) {
-      const keyStart = leaf.keyStart(at)
-      const valueStart = keyStart + leaf.keySize(at)
-      restoring.add({ bytes, keyStart, valueStart, valueEnd: valueStart + leaf.valueSize(at) })
+    for (let itemIndex = 0; itemIndex < leaf.count; itemIndex++) {
+      const keyStart = leaf.keyStart(itemIndex)
+      const valueStart = keyStart + leaf.keySize(itemIndex)
+      restorer.add({
+        bytes,
+        keyStart,
+        valueStart,
+        valueEnd: valueStart + leaf.valueSize(itemIndex),
+      })
     }
   }
-  restoring.finish()
-  attachKeys({ store, lessor })
+  restorer.commit()
+  attachKeysToLeases({ store, lessor })
 }
 
 interface Item {
@@ -72,22 +85,22 @@ interface Item {
   value: Buffer
 }
 
-async function* items(database: Database, bucket: schema.BucketName): AsyncGenerator<Item> {
+async function* bucketItems(database: Database, bucket: schema.BucketName): AsyncGenerator<Item> {
   for await (const leaf of database.leaves(bucket)) yield* leaf
 }
 
-const number = (value: Buffer | undefined): number =>
+const decodeNumber = (value: Buffer | undefined): number =>
   value === undefined ? 0 : (schema.decodeUint64(value) ?? 0)
 
 /** Of a database that a leader sent, while it waits. */
-export const receivedEnding = '.snap.db'
+export const receivedDbSuffix = '.snap.db'
 
 /** Name of a received database, by the index it stands at. */
-export const receivedName = (index: number): string =>
-  `${index.toString(16).padStart(16, '0')}${receivedEnding}`
+export const receivedDbName = (index: number): string =>
+  `${index.toString(16).padStart(16, '0')}${receivedDbSuffix}`
 
 /** Makes a received database the member's own. */
 export async function adoptDatabase(snapDir: string, index: number, files: Files): Promise<void> {
-  await files.rename(`${snapDir}/${receivedName(index)}`, `${snapDir}/db`)
+  await files.rename(`${snapDir}/${receivedDbName(index)}`, `${snapDir}/db`)
   await files.syncDir(snapDir)
 }

@@ -17,23 +17,29 @@ import { planDatabase, saveDatabase, type WriteOptions } from '../../storage/bbo
 import { CorruptionError } from '../../storage/errors.js'
 import { decodeRevision, metaKey } from '../../storage/schema.js'
 import { purgeSnapFiles, writeSnapFile } from '../../storage/snap-file.js'
-import type { Wal } from '../../storage/wal/writer.js'
-import type { Figures } from '../metrics/figures.js'
+import type { Wal } from '../../storage/wal/open.js'
+import type { MemberStats } from '../metrics/member-stats.js'
 import type { Platform } from '../platform.js'
-import { captureBuckets, type Position, type Saved, type State, snapTree } from './checkpoint.js'
-import type { Recovered } from './recover.js'
+import {
+  captureBuckets,
+  type LogPosition,
+  type MemberState,
+  type SavedRevisions,
+  snapTree,
+} from './checkpoint.js'
+import type { RecoveredMember } from './recover.js'
 
-export interface StateFilesParts {
-  state: State
+export interface StateFilesDeps {
+  state: MemberState
   /** Where db and .snap files are. */
   snapDir: string
   wal: Wal
   files: Files
   clock: Clock
   logger: Log
-  figures: Pick<Figures, 'timed' | 'databaseSaves' | 'snapFileSaves'>
+  stats: Pick<MemberStats, 'timed' | 'databaseSaves' | 'snapFileSaves'>
   /** Position of the applied state now. */
-  position(): Position
+  position(): LogPosition
 }
 
 /** The applied index that each of them stands at. */
@@ -49,7 +55,7 @@ interface SaveOptions extends Pick<WriteOptions, 'pause' | 'syncBytes'> {
   mayRewrite: boolean
 }
 
-interface SavedFile extends Saved {
+interface SavedFile extends SavedRevisions {
   readonly sizeBytes: number
 }
 
@@ -59,69 +65,72 @@ export class TooLongError extends Error {
 }
 
 /** So much may be out of use in a file of any size. */
-const spareBytes = 1024 * 1024
+const toleratedWasteBytes = 1024 * 1024
 
 /** To write so much anew takes a moment. */
-const smallBytes = 4 * 1024 * 1024
+const smallDatabaseBytes = 4 * 1024 * 1024
 
 /** What an item takes in a leaf beside its key and value. */
 const itemOverheadBytes = 16
 
 export class StateFiles {
-  readonly #parts: StateFilesParts
+  readonly #deps: StateFilesDeps
   index: SavedIndexes
   /** Undefined when the file has to be asked. */
-  #saved: SavedFile | undefined
+  #savedFile: SavedFile | undefined
   /** Something was wrong with the file: it is not added to. */
-  #isDoubtful = false
+  #isDamaged = false
 
-  constructor(parts: StateFilesParts, index: SavedIndexes) {
-    this.#parts = parts
+  constructor(deps: StateFilesDeps, index: SavedIndexes) {
+    this.#deps = deps
     this.index = index
   }
 
   /** A leader's snapshot has taken the place of all files. */
   jumpTo(index: number): void {
     this.index = { database: index, snapshot: index }
-    this.#saved = undefined
-    this.#isDoubtful = false
+    this.#savedFile = undefined
+    this.#isDamaged = false
   }
 
   /** Whether the database is known to have the records of a revision. */
   hasRevision(revision: number): boolean {
-    return this.#saved !== undefined && this.#saved.revision >= revision
+    return this.#savedFile !== undefined && this.#savedFile.revision >= revision
   }
 
   /** Whether all of the database can be written in a moment. */
   get isSmall(): boolean {
-    return this.#sizeBytes <= smallBytes
+    return this.#estimatedSizeBytes <= smallDatabaseBytes
   }
 
   /** Whether the next save writes everything, if it may. */
-  get isWorn(): boolean {
-    if (this.#saved === undefined) return this.#isDoubtful
-    return !this.#canGrow || this.#saved.sizeBytes > 2 * this.#sizeBytes + spareBytes
+  get needsRewrite(): boolean {
+    if (this.#savedFile === undefined) return this.#isDamaged
+    return (
+      !this.#canAppend ||
+      this.#savedFile.sizeBytes > 2 * this.#estimatedSizeBytes + toleratedWasteBytes
+    )
   }
 
   /** What a compaction removed before the file had it cannot be put there any more. */
-  get #canGrow(): boolean {
-    const { finishedCompactRevision } = this.#parts.state.store
-    return !this.#isDoubtful && this.hasRevision(finishedCompactRevision)
+  get #canAppend(): boolean {
+    const { finishedCompactRevision } = this.#deps.state.store
+    return !this.#isDamaged && this.hasRevision(finishedCompactRevision)
   }
 
   /** About as large as a database that is written anew. */
-  get #sizeBytes(): number {
-    const { bytes, recordCount } = this.#parts.state.store
+  get #estimatedSizeBytes(): number {
+    const { bytes, recordCount } = this.#deps.state.store
     return bytes + itemOverheadBytes * recordCount
   }
 
   /** Brings the files up to the state as it is now. @throws when it cannot */
   async save({ isSnapshot, ...options }: SaveOptions): Promise<void> {
-    const { state, clock, logger } = this.#parts
+    const { state, clock, logger } = this.#deps
     const startedMs = clock.now()
-    if (!this.#isDoubtful) this.#saved ??= await this.#readSaved()
+    if (!this.#isDamaged) this.#savedFile ??= await this.#readSavedFile()
     // From here to the next await all is of one moment.
-    const position = this.#parts.position()
+    const position = this.#deps.position()
     const confState = state.membership.confState()
     const tree = snapTree(state.membership)
     if (position.index > this.index.database) {
@@ -132,55 +141,55 @@ export class StateFiles {
     await this.#saveSnapshot({ ...position, confState, tree })
     logger.info('saved snapshot', {
       'snapshot-index': position.index,
-      'db-size': this.#saved?.sizeBytes,
+      'db-size': this.#savedFile?.sizeBytes,
       took: `${Math.round(clock.now() - startedMs)}ms`,
     })
   }
 
-  async #readSaved(): Promise<SavedFile | undefined> {
+  async #readSavedFile(): Promise<SavedFile | undefined> {
     try {
-      return await readSaved(`${this.#parts.snapDir}/db`, this.#parts.files)
+      return await readSavedFile(`${this.#deps.snapDir}/db`, this.#deps.files)
     } catch (error) {
-      this.#isDoubtful = isDamage(error)
-      if (!this.#isDoubtful) throw error
+      this.#isDamaged = isDamageError(error)
+      if (!this.#isDamaged) throw error
       return undefined
     }
   }
 
   async #saveDatabase(
-    position: Position,
-    { mayRewrite, ...pace }: Omit<SaveOptions, 'isSnapshot'>,
+    position: LogPosition,
+    { mayRewrite, ...pacing }: Omit<SaveOptions, 'isSnapshot'>,
   ): Promise<void> {
-    const { state, snapDir, files, figures } = this.#parts
+    const { state, snapDir, files, stats } = this.#deps
     const { revision } = state.store
-    const isAdded = this.#canGrow && !(mayRewrite && this.isWorn)
-    if (!isAdded && !mayRewrite && !this.isSmall) {
+    const isAppend = this.#canAppend && !(mayRewrite && this.needsRewrite)
+    if (!isAppend && !mayRewrite && !this.isSmall) {
       throw new TooLongError('the database has to be written anew')
     }
-    const saved = isAdded ? this.#saved : undefined
+    const saved = isAppend ? this.#savedFile : undefined
     const removedUpTo = (saved ?? state.store).finishedCompactRevision
     const buckets = captureBuckets(state, position, saved)
     const file = `${snapDir}/db`
     const write = () =>
-      isAdded
-        ? appendDatabase(file, buckets, { files, growing: 'key', ...pace })
-        : saveDatabase(file, buckets, { files, ...pace })
+      isAppend
+        ? appendDatabase(file, buckets, { files, appendedBucket: 'key', ...pacing })
+        : saveDatabase(file, buckets, { files, ...pacing })
     // If this fails, the file may be as it was or as it should be.
-    this.#saved = undefined
+    this.#savedFile = undefined
     try {
-      const { sizeBytes } = await figures.timed(figures.databaseSaves, write)
-      this.#saved = { revision, sizeBytes, finishedCompactRevision: removedUpTo }
-      this.#isDoubtful = false
+      const { sizeBytes } = await stats.timed(stats.databaseSaves, write)
+      this.#savedFile = { revision, sizeBytes, finishedCompactRevision: removedUpTo }
+      this.#isDamaged = false
     } catch (error) {
-      this.#isDoubtful = isDamage(error)
+      this.#isDamaged = isDamageError(error)
       throw error
     }
   }
 
   async #saveSnapshot(snap: Parameters<typeof writeSnapFile>[1]): Promise<void> {
-    const { snapDir, wal, files, logger, figures } = this.#parts
+    const { snapDir, wal, files, logger, stats } = this.#deps
     const { index, term, confState } = snap
-    await figures.timed(figures.snapFileSaves, () => writeSnapFile(snapDir, snap, { files }))
+    await stats.timed(stats.snapFileSaves, () => writeSnapFile(snapDir, snap, { files }))
     await wal.saveSnapshot({ index, term, confState })
     await wal.release(index)
     await purgeSnapFiles(snapDir, { files, log: logger })
@@ -189,25 +198,25 @@ export class StateFiles {
 }
 
 /** Nothing that room or time would mend. */
-const isDamage = (error: unknown): boolean =>
+const isDamageError = (error: unknown): boolean =>
   error instanceof CorruptionError || error instanceof assert.AssertionError
 
 /** What a database says of itself; undefined when there is none. */
-async function readSaved(file: string, files: Files): Promise<SavedFile | undefined> {
+async function readSavedFile(file: string, files: Files): Promise<SavedFile | undefined> {
   if (!(await files.exists(file))) return undefined
   await using database = await openDatabase(file, { files })
   const revisionAt = async (key: Buffer): Promise<number> =>
-    revisionOf(await database.get('meta', key))
+    decodeMainRevision(await database.get('meta', key))
   const finishedCompactRevision = await revisionAt(metaKey.finishedCompactRevision)
-  const scheduled = await revisionAt(metaKey.scheduledCompactRevision)
-  const last = await database.lastLeaf('key')
-  const newest = last?.count ? revisionOf(last.key(last.count - 1)) : -1
-  const revision = Math.max(1, newest, finishedCompactRevision, scheduled)
+  const scheduledRevision = await revisionAt(metaKey.scheduledCompactRevision)
+  const lastLeaf = await database.lastLeaf('key')
+  const newestRevision = lastLeaf?.count ? decodeMainRevision(lastLeaf.key(lastLeaf.count - 1)) : -1
+  const revision = Math.max(1, newestRevision, finishedCompactRevision, scheduledRevision)
   return { revision, finishedCompactRevision, sizeBytes: database.sizeBytes }
 }
 
 /** -1: none. */
-const revisionOf = (key: Buffer | undefined): number =>
+const decodeMainRevision = (key: Buffer | undefined): number =>
   key === undefined ? -1 : (decodeRevision(key)?.main ?? -1)
 
 const bytesPerMegabyte = 1024 * 1024
@@ -219,7 +228,7 @@ const bytesPerMegabyte = 1024 * 1024
  */
 export async function defragmentAtStart(
   thresholdMegabytes: number,
-  { snapDir, state, consistent }: Pick<Recovered, 'snapDir' | 'state' | 'consistent'>,
+  { snapDir, state, consistent }: Pick<RecoveredMember, 'snapDir' | 'state' | 'consistent'>,
   { files, log, clock }: Pick<Platform, 'files' | 'log' | 'clock'>,
 ): Promise<void> {
   if (thresholdMegabytes === 0 || snapDir === undefined) return

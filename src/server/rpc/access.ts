@@ -31,7 +31,7 @@ const requirements: Readonly<Record<string, Requirement>> = {
   '/etcdserverpb.Maintenance/Downgrade': 'root',
 }
 
-interface AccessParts {
+interface AccessDeps {
   auth: AuthStore
   applied: IndexWait
   /** A client certificate was asked for and verified, so the name in it counts. */
@@ -39,10 +39,10 @@ interface AccessParts {
 }
 
 export class Access {
-  readonly #parts: AccessParts
+  readonly #deps: AccessDeps
 
-  constructor(parts: AccessParts) {
-    this.#parts = parts
+  constructor(deps: AccessDeps) {
+    this.#deps = deps
   }
 
   /**
@@ -51,7 +51,7 @@ export class Access {
    * @throws EtcdError invalidAuthToken
    */
   identify(call: ServerCall): Identity | undefined | Promise<Identity> {
-    const { auth, isCertificateChecked } = this.#parts
+    const { auth, isCertificateChecked } = this.#deps
     if (!auth.isEnabled) return undefined
     const { token = call.metadata.authorization } = call.metadata
     if (token !== undefined) return this.#identifyToken(token.replace(/^Bearer /, ''), call)
@@ -65,25 +65,25 @@ export class Access {
   /** Undefined: the method is open to the caller. The promise rejects if it is not. */
   check(path: string, call: ServerCall): Promise<void> | undefined {
     const requirement = requirements[path]
-    if (requirement === undefined || !this.#parts.auth.isEnabled) return undefined
+    if (requirement === undefined || !this.#deps.auth.isEnabled) return undefined
     return this.require(requirement, call)
   }
 
   /** @throws EtcdError userEmpty, invalidAuthToken; for root also userNotFound, permissionDenied */
   async require(requirement: Requirement, call: ServerCall): Promise<void> {
-    const who = await this.identify(call)
-    const { auth } = this.#parts
+    const identity = await this.identify(call)
+    const { auth } = this.#deps
     if (!auth.isEnabled) return
-    if (requirement === 'root') auth.checkRoot(who)
-    else if (who === undefined) throw new EtcdError('userEmpty')
+    if (requirement === 'root') auth.checkRoot(identity)
+    else if (identity === undefined) throw new EtcdError('userEmpty')
   }
 
   /** The login that made the token may not have come out of this member's log yet. */
   async #identifyToken(token: string, call: ServerCall): Promise<Identity> {
-    const { auth, applied } = this.#parts
-    await applied.wait(auth.tokens.knownFrom(token), call.signal)
-    const who = auth.tokens.identify(token, auth.revision)
-    if (who === undefined) throw new EtcdError('invalidAuthToken')
-    return who
+    const { auth, applied } = this.#deps
+    await applied.wait(auth.tokens.requiredIndex(token), call.signal)
+    const identity = auth.tokens.identify(token, auth.revision)
+    if (identity === undefined) throw new EtcdError('invalidAuthToken')
+    return identity
   }
 }

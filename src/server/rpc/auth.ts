@@ -9,20 +9,20 @@ import { PasswordError } from '../../storage/auth/password.js'
 import { TokenError } from '../../storage/auth/token.js'
 import type { Outcome } from '../apply.js'
 import { type RequestField, requestField } from '../proposer.js'
-import { expected, type MethodTable, type OutcomeOf, service, unary } from './handlers.js'
-import type { ServiceParts } from './parts.js'
+import { expectOutcome, type MethodTable, type OutcomeOf, service, unary } from './handlers.js'
+import type { ServiceDeps } from './service-deps.js'
 
-export function authService(parts: ServiceParts): MethodTable {
-  const { done, names, permissions } = answers(parts)
+export function authService(deps: ServiceDeps): MethodTable {
+  const { done, names, permissions } = handlerFactories(deps)
   const f = requestField
   const methods: Record<string, Handler> = {
     AuthEnable: done(f.authEnable, rpc.AuthEnableResponse),
     AuthDisable: done(f.authDisable, rpc.AuthDisableResponse),
-    AuthStatus: unary((_data, call) => status(parts, call)),
+    AuthStatus: unary((_data, call) => authStatus(deps, call)),
     Authenticate: unary((data, call) =>
-      authenticate(parts, rpc.AuthenticateRequest.decode(data), call),
+      authenticate(deps, rpc.AuthenticateRequest.decode(data), call),
     ),
-    UserAdd: done(f.authUserAdd, rpc.AuthUserAddResponse, (data) => hashedUser(parts, data)),
+    UserAdd: done(f.authUserAdd, rpc.AuthUserAddResponse, (data) => hashUserAddRequest(deps, data)),
     UserGet: names(f.authUserGet, (header, roles) =>
       rpc.AuthUserGetResponse.encode({ header, roles }).finish(),
     ),
@@ -31,7 +31,7 @@ export function authService(parts: ServiceParts): MethodTable {
     ),
     UserDelete: done(f.authUserDelete, rpc.AuthUserDeleteResponse),
     UserChangePassword: done(f.authUserChangePassword, rpc.AuthUserChangePasswordResponse, (data) =>
-      hashedChange(parts, data),
+      hashChangePasswordRequest(deps, data),
     ),
     UserGrantRole: done(f.authUserGrantRole, rpc.AuthUserGrantRoleResponse),
     UserRevokeRole: done(f.authUserRevokeRole, rpc.AuthUserRevokeRoleResponse),
@@ -46,13 +46,13 @@ export function authService(parts: ServiceParts): MethodTable {
   }
   for (const [method, request] of Object.entries(textRequests)) {
     const handler = methods[method]
-    if (handler !== undefined) methods[method] = ofText(request, handler)
+    if (handler !== undefined) methods[method] = withUtf8Check(request, handler)
   }
   return service('etcdserverpb.Auth', methods)
 }
 
 /** Those with names or passwords in them. */
-const textRequests: Readonly<Record<string, TextRequest>> = {
+const textRequests: Readonly<Record<string, TextRequestCodec>> = {
   Authenticate: rpc.AuthenticateRequest,
   UserAdd: rpc.AuthUserAddRequest,
   UserGet: rpc.AuthUserGetRequest,
@@ -68,38 +68,38 @@ const textRequests: Readonly<Record<string, TextRequest>> = {
 }
 
 /** The answers that have nothing but a header. */
-interface HeaderResponse {
+interface HeaderResponseCodec {
   encode(message: { header: rpc.ResponseHeader }): { finish(): Uint8Array }
 }
 
-type Encode = (header: rpc.ResponseHeader, names: string[]) => Uint8Array
+type EncodeNames = (header: rpc.ResponseHeader, names: string[]) => Uint8Array
 
 /** Handlers by the kind of outcome. `prepare` makes the logged message of the client's. */
-function answers(parts: ServiceParts) {
-  const { headers } = parts
+function handlerFactories(deps: ServiceDeps) {
+  const { headers } = deps
   return {
     done(
       field: RequestField,
-      response: HeaderResponse,
+      response: HeaderResponseCodec,
       prepare: (data: Buffer) => Uint8Array | Promise<Uint8Array> = (data) => data,
     ): Handler {
       return unary(async (data, call) => {
         const message = await prepare(data)
-        const { revision } = await proposed(parts, { field, message, call, kind: 'done' })
+        const { revision } = await proposeAuthRequest(deps, { field, message, call, kind: 'done' })
         return response.encode({ header: headers.message(revision) }).finish()
       })
     },
-    names(field: RequestField, encode: Encode): Handler {
+    names(field: RequestField, encode: EncodeNames): Handler {
       return unary(async (message, call) => {
-        const asked = { field, message, call, kind: 'names' } as const
-        const { revision, names } = await proposed(parts, asked)
+        const proposal = { field, message, call, kind: 'names' } as const
+        const { revision, names } = await proposeAuthRequest(deps, proposal)
         return encode(headers.message(revision), [...names])
       })
     },
     permissions(field: RequestField): Handler {
       return unary(async (message, call) => {
-        const asked = { field, message, call, kind: 'permissions' } as const
-        const { revision, permissions } = await proposed(parts, asked)
+        const proposal = { field, message, call, kind: 'permissions' } as const
+        const { revision, permissions } = await proposeAuthRequest(deps, proposal)
         const perm = [...permissions]
         return rpc.AuthRoleGetResponse.encode({ header: headers.message(revision), perm }).finish()
       })
@@ -107,23 +107,23 @@ function answers(parts: ServiceParts) {
   }
 }
 
-interface Asked<K extends Outcome['kind']> {
+interface AuthProposal<K extends Outcome['kind']> {
   field: RequestField
   message: Uint8Array
   call: ServerCall
   kind: K
 }
 
-async function proposed<K extends Outcome['kind']>(
-  { access, proposer }: ServiceParts,
-  { field, message, call, kind }: Asked<K>,
+async function proposeAuthRequest<K extends Outcome['kind']>(
+  { access, proposer }: ServiceDeps,
+  { field, message, call, kind }: AuthProposal<K>,
 ): Promise<OutcomeOf<K>> {
-  const who = await access.identify(call)
-  return expected(await proposer.propose(field, message, { who, caller: call }), kind)
+  const identity = await access.identify(call)
+  return expectOutcome(await proposer.propose(field, message, { identity, caller: call }), kind)
 }
 
 /** Not through the log: etcd 3.4, which may take over the directory, dies at such an entry. */
-async function status({ access, auth, headers, node, store }: ServiceParts, call: ServerCall) {
+async function authStatus({ access, auth, headers, node, store }: ServiceDeps, call: ServerCall) {
   await access.identify(call)
   await node.linearizable()
   return rpc.AuthStatusResponse.encode({
@@ -138,29 +138,29 @@ async function status({ access, auth, headers, node, store }: ServiceParts, call
  * roles changed between the two, what was checked may have been the old password: once more.
  */
 async function authenticate(
-  parts: ServiceParts,
+  deps: ServiceDeps,
   { name, password }: rpc.AuthenticateRequest,
   caller: ServerCall,
 ): Promise<Uint8Array> {
-  const { auth, node, proposer, headers } = parts
+  const { auth, node, proposer, headers } = deps
   await node.linearizable()
   for (;;) {
-    const checkedAt = await checkPassword(parts, name, password)
+    const checkedRevision = await checkPassword(deps, name, password)
     const message = InternalAuthenticateRequest.encode({
       name,
       password: '',
-      simple_token: auth.tokens.letters(),
+      simple_token: auth.tokens.generatePrefix(),
     }).finish()
     const outcome = await proposer.propose(requestField.authenticate, message, { caller })
-    const { login, revision } = expected(outcome, 'login')
-    if (login.revision !== checkedAt) continue
-    const token = asRpcError(() => auth.tokens.issue(login))
+    const { login, revision } = expectOutcome(outcome, 'login')
+    if (login.revision !== checkedRevision) continue
+    const token = mapTokenError(() => auth.tokens.issue(login))
     return rpc.AuthenticateResponse.encode({ header: headers.message(revision), token }).finish()
   }
 }
 
 /** The auth revision at which it was right. */
-async function checkPassword({ auth, log }: ServiceParts, name: string, password: string) {
+async function checkPassword({ auth, log }: ServiceDeps, name: string, password: string) {
   if (!auth.isEnabled) throw new EtcdError('authNotEnabled')
   const { revision } = auth
   const user = auth.user(name)
@@ -175,18 +175,18 @@ async function checkPassword({ auth, log }: ServiceParts, name: string, password
   throw new EtcdError('authFailed')
 }
 
-async function hashedUser({ auth }: ServiceParts, data: Buffer): Promise<Uint8Array> {
+async function hashUserAddRequest({ auth }: ServiceDeps, data: Buffer): Promise<Uint8Array> {
   const request = rpc.AuthUserAddRequest.decode(data)
   if (request.options?.no_password) return data
-  const hashedPassword = await hashed(auth, request.password)
+  const hashedPassword = await hashPassword(auth, request.password)
   return rpc.AuthUserAddRequest.encode({ ...request, password: '', hashedPassword }).finish()
 }
 
 /** An empty password stays one: no hash fits it, so nobody can log in with it. */
-async function hashedChange({ auth }: ServiceParts, data: Buffer): Promise<Uint8Array> {
+async function hashChangePasswordRequest({ auth }: ServiceDeps, data: Buffer): Promise<Uint8Array> {
   const request = rpc.AuthUserChangePasswordRequest.decode(data)
   if (request.password === '') return data
-  const hashedPassword = await hashed(auth, request.password)
+  const hashedPassword = await hashPassword(auth, request.password)
   return rpc.AuthUserChangePasswordRequest.encode({
     ...request,
     password: '',
@@ -194,7 +194,7 @@ async function hashedChange({ auth }: ServiceParts, data: Buffer): Promise<Uint8
   }).finish()
 }
 
-async function hashed({ passwords }: ServiceParts['auth'], password: string): Promise<string> {
+async function hashPassword({ passwords }: ServiceDeps['auth'], password: string): Promise<string> {
   try {
     return Buffer.from(await passwords.hash(password)).toString('base64')
   } catch (error) {
@@ -204,9 +204,9 @@ async function hashed({ passwords }: ServiceParts['auth'], password: string): Pr
 }
 
 /** etcd has no code for these. */
-function asRpcError<T>(make: () => T): T {
+function mapTokenError<T>(action: () => T): T {
   try {
-    return make()
+    return action()
   } catch (error) {
     if (!(error instanceof TokenError)) throw error
     throw new RpcError(Status.unknown, error.message, { cause: error })
@@ -214,7 +214,7 @@ function asRpcError<T>(make: () => T): T {
 }
 
 /** Decodes a request, whose strings stand at the top of the message. */
-interface TextRequest {
+interface TextRequestCodec {
   decode(data: Buffer): object
 }
 
@@ -224,19 +224,19 @@ interface TextRequest {
  * refused before it reaches the log, as newer servers refuse it. The handler, for requests whose
  * strings are text.
  */
-export function ofText(request: TextRequest, handler: Handler): Handler {
+export function withUtf8Check(request: TextRequestCodec, handler: Handler): Handler {
   if (handler.kind !== 'unary') return handler
   return {
     kind: 'unary',
     handle(data, call) {
-      checkText(data, request.decode(data))
+      checkUtf8(data, request.decode(data))
       return handler.handle(data, call)
     },
   }
 }
 
 /** U+FFFD in a string was sent as such, or it stands for bytes that were no text. */
-function checkText(data: Buffer, message: object): void {
+function checkUtf8(data: Buffer, message: object): void {
   for (const value of Object.values(message)) {
     if (typeof value !== 'string' || !value.includes('\ufffd') || data.includes(value)) continue
     const problem = 'string field contains invalid UTF-8'

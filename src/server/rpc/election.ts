@@ -13,130 +13,149 @@ import type { WatchEvent } from '../../storage/mvcc/watch-event.js'
 import type { WatchHub } from '../../storage/mvcc/watch-hub.js'
 import { type MethodTable, service, streaming, unary } from './handlers.js'
 import {
-  asUnknown,
-  type Caller,
-  callerFor,
-  changes,
-  claim,
-  type Methods,
+  enqueue,
+  type HandlerMap,
+  type LocalClient,
+  localClientFor,
   oldestFirst,
-  queueOf,
+  queueRange,
   sessionLease,
   waitForTurn,
+  watchEvents,
+  withUnknownStatus,
 } from './lock.js'
-import type { ServiceParts } from './parts.js'
+import type { ServiceDeps } from './service-deps.js'
 
-export function electionService({ hub }: Pick<ServiceParts, 'hub'>, methods: Methods): MethodTable {
-  const asked = (handle: (caller: Caller, data: Buffer, call: ServerCall) => Promise<Uint8Array>) =>
-    unary((data, call) => asUnknown(handle(callerFor(methods, call), data, call)))
+export function electionService(
+  { hub }: Pick<ServiceDeps, 'hub'>,
+  methods: HandlerMap,
+): MethodTable {
+  const unaryWithClient = (
+    handle: (client: LocalClient, data: Buffer, call: ServerCall) => Promise<Uint8Array>,
+  ) => unary((data, call) => withUnknownStatus(handle(localClientFor(methods, call), data, call)))
   return service('v3electionpb.Election', {
-    Campaign: asked((caller, data, call) => campaign(caller, hub, { data, call })),
-    Proclaim: asked(proclaim),
-    Leader: asked(leader),
-    Observe: streaming((stream) => asUnknown(observe(hub, methods, stream))),
-    Resign: asked(resign),
+    Campaign: unaryWithClient((client, data, call) => campaign(client, hub, { data, call })),
+    Proclaim: unaryWithClient(proclaim),
+    Leader: unaryWithClient(leader),
+    Observe: streaming((stream) => withUnknownStatus(observe(hub, methods, stream))),
+    Resign: unaryWithClient(resign),
   })
 }
 
 async function campaign(
-  caller: Caller,
+  client: LocalClient,
   hub: WatchHub,
   { data, call }: { data: Buffer; call: ServerCall },
 ): Promise<Uint8Array> {
-  const { name, lease: given, value } = election.CampaignRequest.decode(data)
-  const lease = await sessionLease(caller, given)
-  const { key, revision, header, found } = await claim(caller, { name, lease, value })
-  const own: election.LeaderKey = { name, key, rev: revision, lease }
+  const { name, lease: requestedLease, value } = election.CampaignRequest.decode(data)
+  const lease = await sessionLease(client, requestedLease)
+  const { key, revision, header, existingKv } = await enqueue(client, { name, lease, value })
+  const leaderKey: election.LeaderKey = { name, key, rev: revision, lease }
   try {
-    if (found !== undefined && !found.value.equals(value)) await setValue(caller, own, value)
-    await waitForTurn(caller, hub, { name, revision, signal: call.signal })
+    if (existingKv !== undefined && !existingKv.value.equals(value))
+      await setValue(client, leaderKey, value)
+    await waitForTurn(client, hub, { name, revision, signal: call.signal })
   } catch (error) {
     // A candidate that gives up must not win later.
-    await giveUp(caller, own)
+    await deleteLeaderKey(client, leaderKey)
     throw error
   }
-  return election.CampaignResponse.encode({ header, leader: own }).finish()
+  return election.CampaignResponse.encode({ header, leader: leaderKey }).finish()
 }
 
-async function proclaim(caller: Caller, data: Buffer): Promise<Uint8Array> {
-  const { leader: given, value } = election.ProclaimRequest.decode(data)
-  const { header } = await setValue(caller, needed(given), value)
+async function proclaim(client: LocalClient, data: Buffer): Promise<Uint8Array> {
+  const { leader: leaderKey, value } = election.ProclaimRequest.decode(data)
+  const { header } = await setValue(client, requireLeaderKey(leaderKey), value)
   return election.ProclaimResponse.encode({ header }).finish()
 }
 
-async function leader(caller: Caller, data: Buffer): Promise<Uint8Array> {
+async function leader(client: LocalClient, data: Buffer): Promise<Uint8Array> {
   const { name } = election.LeaderRequest.decode(data)
-  const { kvs, header } = await caller.range({ ...queueOf(name), ...oldestFirst })
+  const { kvs, header } = await client.range({ ...queueRange(name), ...oldestFirst })
   const kv = kvs[0]
   if (kv === undefined) throw new Error('election: no leader')
   return election.LeaderResponse.encode({ header, kv }).finish()
 }
 
-async function resign(caller: Caller, data: Buffer): Promise<Uint8Array> {
-  const { leader: given } = election.ResignRequest.decode(data)
-  const { header } = await giveUp(caller, needed(given))
+async function resign(client: LocalClient, data: Buffer): Promise<Uint8Array> {
+  const { leader: leaderKey } = election.ResignRequest.decode(data)
+  const { header } = await deleteLeaderKey(client, requireLeaderKey(leaderKey))
   return election.ResignResponse.encode({ header }).finish()
 }
 
-function needed(given: election.LeaderKey | undefined): election.LeaderKey {
-  if (given === undefined) throw new Error('"leader" field must be provided')
-  return given
+function requireLeaderKey(leaderKey: election.LeaderKey | undefined): election.LeaderKey {
+  if (leaderKey === undefined) throw new Error('"leader" field must be provided')
+  return leaderKey
 }
 
-async function setValue(caller: Caller, own: election.LeaderKey, value: Buffer) {
-  const { key, lease } = own
-  const answer = await ifUnchanged(caller, own, { request_put: { key, value, lease } })
-  if (!answer.succeeded) throw new Error('election: not leader')
-  return answer
+async function setValue(client: LocalClient, leaderKey: election.LeaderKey, value: Buffer) {
+  const { key, lease } = leaderKey
+  const response = await txnIfOwner(client, leaderKey, { request_put: { key, value, lease } })
+  if (!response.succeeded) throw new Error('election: not leader')
+  return response
 }
 
 /** One who has lost its key already has nothing to give up. */
-const giveUp = (caller: Caller, own: election.LeaderKey): Promise<TxnResponse> =>
-  ifUnchanged(caller, own, { request_delete_range: { key: own.key } })
+const deleteLeaderKey = (
+  client: LocalClient,
+  leaderKey: election.LeaderKey,
+): Promise<TxnResponse> =>
+  txnIfOwner(client, leaderKey, { request_delete_range: { key: leaderKey.key } })
 
 /** Does it if the key is still the one that the leader created. */
-function ifUnchanged(caller: Caller, { key, rev }: election.LeaderKey, op: DeepPartial<RequestOp>) {
+function txnIfOwner(
+  client: LocalClient,
+  { key, rev }: election.LeaderKey,
+  op: DeepPartial<RequestOp>,
+) {
   const compare = [{ key, target: 1, result: 0, create_revision: rev } as const]
-  return caller.txn({ compare, success: [op] })
+  return client.txn({ compare, success: [op] })
 }
 
 /** Tells who leads, each value that the leader proclaims, and who comes next, until cancelled. */
-async function observe(hub: WatchHub, methods: Methods, stream: ServerStream): Promise<void> {
+async function observe(hub: WatchHub, methods: HandlerMap, stream: ServerStream): Promise<void> {
   const { signal } = stream
   for await (const data of stream) {
     const { name } = election.LeaderRequest.decode(data)
-    const queue = queueOf(name)
-    const caller = callerFor(methods, stream)
+    const queue = queueRange(name)
+    const client = localClientFor(methods, stream)
     for (;;) {
-      const { kvs, header } = await caller.range({ ...queue, ...oldestFirst })
+      const { kvs, header } = await client.range({ ...queue, ...oldestFirst })
       const from = Number(header?.revision ?? 0) + 1
-      const first = kvs[0] ?? (await nextCandidate(hub, { ...queue, from, signal }))
-      const tell = (kv: KeyValue, revision: string) => {
-        const told: ResponseHeader | undefined = header && { ...header, revision }
-        return stream.write(election.LeaderResponse.encode({ header: told, kv }).finish())
+      const leaderKv = kvs[0] ?? (await waitForCandidate(hub, { ...queue, from, signal }))
+      const sendLeader = (kv: KeyValue, revision: string) => {
+        const responseHeader: ResponseHeader | undefined = header && { ...header, revision }
+        return stream.write(election.LeaderResponse.encode({ header: responseHeader, kv }).finish())
       }
-      await tell(first, kvs[0] === undefined ? first.mod_revision : (header?.revision ?? '0'))
-      const since = kvs[0] === undefined ? Number(first.mod_revision) + 1 : from
-      for await (const event of changes(hub, { key: first.key, from: since, signal })) {
+      await sendLeader(
+        leaderKv,
+        kvs[0] === undefined ? leaderKv.mod_revision : (header?.revision ?? '0'),
+      )
+      const watchRevision = kvs[0] === undefined ? Number(leaderKv.mod_revision) + 1 : from
+      for await (const event of watchEvents(hub, {
+        key: leaderKv.key,
+        from: watchRevision,
+        signal,
+      })) {
         if (event.type === 'delete') break
-        const kv = pairOf(event)
-        await tell(kv, kv.mod_revision)
+        const kv = toKeyValue(event)
+        await sendLeader(kv, kv.mod_revision)
       }
     }
   }
 }
 
-async function nextCandidate(
+async function waitForCandidate(
   hub: WatchHub,
   range: { key: Buffer; range_end: Buffer; from: number; signal: AbortSignal },
 ): Promise<KeyValue> {
-  for await (const event of changes(hub, { ...range, end: range.range_end })) {
-    if (event.type === 'put') return pairOf(event)
+  for await (const event of watchEvents(hub, { ...range, end: range.range_end })) {
+    if (event.type === 'put') return toKeyValue(event)
   }
   throw new Error('election: no leader')
 }
 
-function pairOf({ kv }: WatchEvent): KeyValue {
+function toKeyValue({ kv }: WatchEvent): KeyValue {
   return {
     key: kv.key,
     create_revision: String(kv.createRevision),

@@ -1,5 +1,5 @@
 // handlers.ts: how a service writes down its methods.
-import { unframed } from '../../protocol/grpc/frame.js'
+import { splitMessages } from '../../protocol/grpc/message-framing.js'
 import type {
   Handler,
   ServerStream,
@@ -15,12 +15,12 @@ export const unary = (handle: UnaryHandler): Handler => ({ kind: 'unary', handle
 export const streaming = (handle: StreamHandler): Handler => ({ kind: 'stream', handle })
 
 /** The same stream with another way to write or read. Its fields are looked up when asked for. */
-export function streamWith(
+export function overrideStream(
   stream: ServerStream,
-  changes: Partial<Pick<ServerStream, 'write' | 'writeFramed' | typeof Symbol.asyncIterator>>,
+  overrides: Partial<Pick<ServerStream, 'write' | 'writeFramed' | typeof Symbol.asyncIterator>>,
 ): ServerStream {
   // Who changes one way to write has to change the other as well, or does without.
-  const writeFramed = changes.write === undefined ? stream.writeFramed?.bind(stream) : undefined
+  const writeFramed = overrides.write === undefined ? stream.writeFramed?.bind(stream) : undefined
   return {
     ...(writeFramed && { writeFramed }),
     path: stream.path,
@@ -33,14 +33,14 @@ export function streamWith(
     },
     write: (...messages) => stream.write(...messages),
     [Symbol.asyncIterator]: () => stream[Symbol.asyncIterator](),
-    ...changes,
+    ...overrides,
   }
 }
 
 /** writeFramed() of any stream: one that does without it gets copies of the messages. */
 export const framedWriter = (stream: ServerStream): NonNullable<ServerStream['writeFramed']> =>
   stream.writeFramed?.bind(stream) ??
-  (({ bytes, count }) => stream.write(...unframed({ bytes: Buffer.from(bytes), count })))
+  (({ bytes, count }) => stream.write(...splitMessages({ bytes: Buffer.from(bytes), count })))
 
 /** `name`: the service with its package, as in etcdserverpb.KV. */
 export const service = (name: string, methods: Readonly<Record<string, Handler>>): MethodTable =>
@@ -49,7 +49,7 @@ export const service = (name: string, methods: Readonly<Record<string, Handler>>
 export type OutcomeOf<K extends Outcome['kind']> = Extract<Outcome, { kind: K }>
 
 /** The applier gives each kind of request its own kind of outcome. */
-export function expected<K extends Outcome['kind']>(outcome: Outcome, kind: K): OutcomeOf<K> {
+export function expectOutcome<K extends Outcome['kind']>(outcome: Outcome, kind: K): OutcomeOf<K> {
   if (outcome.kind !== kind) throw new Error(`${outcome.kind} is no outcome of kind ${kind}`)
   return outcome as OutcomeOf<K>
 }

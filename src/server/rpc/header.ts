@@ -4,23 +4,23 @@
 // The revision is the one at which the request was applied or read, and the caller must have kept
 // it: by the time of the answer the store may have gone on.
 
-import { numberSize, writeNumber } from '../../protocol/etcd/fields.js'
+import { numberFieldSize, writeNumberField } from '../../protocol/etcd/field-writer.js'
 import { ResponseHeader } from '../../protocol/etcd/gen/rpc.js'
 
-export class Headers {
-  readonly #ids: Uint8Array
+export class ResponseHeaders {
+  readonly #encodedIds: Uint8Array
   readonly #clusterId: string
   readonly #memberId: string
   readonly #term: () => number
   /** What was encoded last: one write is often told to many watchers. */
-  #last = { revision: -1, term: -1, bytes: Buffer.alloc(0) }
+  #cached = { revision: -1, term: -1, bytes: Buffer.alloc(0) }
 
   /** `term`: the raft term of this member now. */
   constructor(ids: { clusterId: bigint; memberId: bigint }, term: () => number) {
     this.#clusterId = ids.clusterId.toString()
     this.#memberId = ids.memberId.toString()
     this.#term = term
-    this.#ids = ResponseHeader.encode({
+    this.#encodedIds = ResponseHeader.encode({
       cluster_id: this.#clusterId,
       member_id: this.#memberId,
       revision: '0',
@@ -31,12 +31,19 @@ export class Headers {
   /** Encoded header, to be copied and not changed; `revision` 0 leaves the revision out. */
   encoded(revision: number): Buffer {
     const term = this.#term()
-    const last = this.#last
-    if (last.revision === revision && last.term === term) return last.bytes
-    const out = Buffer.allocUnsafe(this.#ids.length + numberSize(revision) + numberSize(term))
-    out.set(this.#ids)
-    writeNumber(out, writeNumber(out, this.#ids.length, 0x18, revision), 0x20, term)
-    this.#last = { revision, term, bytes: out }
+    const cached = this.#cached
+    if (cached.revision === revision && cached.term === term) return cached.bytes
+    const out = Buffer.allocUnsafe(
+      this.#encodedIds.length + numberFieldSize(revision) + numberFieldSize(term),
+    )
+    out.set(this.#encodedIds)
+    writeNumberField(
+      out,
+      writeNumberField(out, this.#encodedIds.length, 0x18, revision),
+      0x20,
+      term,
+    )
+    this.#cached = { revision, term, bytes: out }
     return out
   }
 
@@ -51,8 +58,8 @@ export class Headers {
 }
 
 /** Header of one operation inside a Txn answer: only the revision. */
-export function operationHeader(revision: number): Buffer {
-  const out = Buffer.allocUnsafe(numberSize(revision))
-  writeNumber(out, 0, 0x18, revision)
+export function encodeOperationHeader(revision: number): Buffer {
+  const out = Buffer.allocUnsafe(numberFieldSize(revision))
+  writeNumberField(out, 0, 0x18, revision)
   return out
 }

@@ -13,18 +13,19 @@ import { type MethodTable, service, streaming, unary } from './handlers.js'
 export function healthService(): MethodTable {
   return service('grpc.health.v1.Health', {
     Check: unary(check),
-    List: unary(() => HealthListResponse.encode({ statuses: { '': serving } }).finish()),
+    List: unary(() => HealthListResponse.encode({ statuses: { '': servingResponse } }).finish()),
     Watch: streaming(watchHealth),
   })
 }
 
-const serving = { status: Serving.SERVING }
+const servingResponse = { status: Serving.SERVING }
 
-const isKnown = (request: Buffer): boolean => HealthCheckRequest.decode(request).service === ''
+const isKnownService = (request: Buffer): boolean =>
+  HealthCheckRequest.decode(request).service === ''
 
 function check(request: Buffer): Uint8Array {
-  if (!isKnown(request)) throw new RpcError(Status.notFound, 'unknown service')
-  return HealthCheckResponse.encode(serving).finish()
+  if (!isKnownService(request)) throw new RpcError(Status.notFound, 'unknown service')
+  return HealthCheckResponse.encode(servingResponse).finish()
 }
 
 /**
@@ -33,7 +34,7 @@ function check(request: Buffer): Uint8Array {
  */
 async function watchHealth(stream: ServerStream): Promise<void> {
   for await (const request of stream) {
-    const status = isKnown(request) ? Serving.SERVING : Serving.SERVICE_UNKNOWN
+    const status = isKnownService(request) ? Serving.SERVING : Serving.SERVICE_UNKNOWN
     await stream.write(HealthCheckResponse.encode({ status }).finish())
   }
   if (stream.signal.aborted) return

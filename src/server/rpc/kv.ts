@@ -1,6 +1,6 @@
 // kv.ts: the KV service: reads from the local store once it is known to be fresh, writes through
 // the log.
-import { bytesField } from '../../protocol/etcd/fields.js'
+import { encodeBytesField } from '../../protocol/etcd/field-writer.js'
 import {
   CompactionRequest,
   CompactionResponse,
@@ -25,14 +25,20 @@ import type { Identity } from '../../storage/auth/token.js'
 import type { Outcome } from '../apply.js'
 import { type ProposeOptions, type RequestField, requestField } from '../proposer.js'
 import { putCost, txnCost } from '../request-cost.js'
-import { operationAnswer, rangeAnswer, rangeBytes, txnAnswer, txnBytes } from './answer.js'
 import { type MethodTable, service, streaming, unary } from './handlers.js'
-import type { ServiceParts } from './parts.js'
+import {
+  encodeOpResult,
+  encodeRangeResult,
+  encodeTxnResult,
+  estimateRangeBytes,
+  estimateTxnBytes,
+} from './kv-responses.js'
 import { rangeChunks } from './range-stream.js'
+import type { ServiceDeps } from './service-deps.js'
 
 /** What this service uses of its member. */
-type KvParts = Pick<
-  ServiceParts,
+type KvDeps = Pick<
+  ServiceDeps,
   | 'config'
   | 'store'
   | 'lessor'
@@ -45,135 +51,142 @@ type KvParts = Pick<
   | 'quotaCheck'
 >
 
-export function kvService(parts: KvParts): MethodTable {
-  const answer = (outcome: Outcome) => operation(parts, outcome)
+export function kvService(deps: KvDeps): MethodTable {
+  const toResponse = (outcome: Outcome) => encodeWriteOutcome(deps, outcome)
   return service('etcdserverpb.KV', {
-    Range: unary((data, call) => range(parts, data, call)),
-    RangeStream: streaming((stream) => rangeStream(parts, stream)),
-    Put: unary((data, call) => put(parts, data, call).then(answer)),
-    DeleteRange: unary((data, call) => deleteRange(parts, data, call).then(answer)),
-    Txn: unary((data, call) => txn(parts, data, call)),
-    Compact: unary((data, call) => compact(parts, data, call)),
+    Range: unary((data, call) => range(deps, data, call)),
+    RangeStream: streaming((stream) => rangeStream(deps, stream)),
+    Put: unary((data, call) => put(deps, data, call).then(toResponse)),
+    DeleteRange: unary((data, call) => deleteRange(deps, data, call).then(toResponse)),
+    Txn: unary((data, call) => txn(deps, data, call)),
+    Compact: unary((data, call) => compact(deps, data, call)),
   })
 }
 
-function range(parts: KvParts, data: Buffer, call: ServerCall): Promise<Buffer> | Buffer {
+function range(deps: KvDeps, data: Buffer, call: ServerCall): Promise<Buffer> | Buffer {
   const request = RangeRequest.decode(data)
   checkRange(request)
   const read = () => {
-    const who = parts.access.identify(call)
-    if (!(who instanceof Promise)) return rangeFor(parts, request, call, who)
-    return who.then((known) => rangeFor(parts, request, call, known))
+    const identity = deps.access.identify(call)
+    if (!(identity instanceof Promise)) return readRange(deps, request, call, identity)
+    return identity.then((resolvedIdentity) => readRange(deps, request, call, resolvedIdentity))
   }
   if (request.serializable) return read()
-  if (parts.isLearner()) throw new EtcdError('notSupportedForLearner')
-  return parts.node.linearizable().then(read)
+  if (deps.isLearner()) throw new EtcdError('notSupportedForLearner')
+  return deps.node.linearizable().then(read)
 }
 
-function rangeFor(
-  parts: KvParts,
+function readRange(
+  deps: KvDeps,
   request: RangeRequest,
   call: ServerCall,
-  who: Identity | undefined,
+  identity: Identity | undefined,
 ): Promise<Buffer> | Buffer {
-  checkRead(parts, request, who)
-  const result = executeRange(parts.store, request)
-  const header = parts.headers.encoded(parts.store.revision)
+  checkRead(deps, request, identity)
+  const result = executeRange(deps.store, request)
+  const header = deps.headers.encoded(deps.store.revision)
   // What was found are references; the answer is a copy of all of it.
-  const waits = request.keys_only ? undefined : call.roomFor?.(rangeBytes(result))
-  if (waits === undefined) return rangeAnswer(header, request, result)
-  return waits.then(() => rangeAnswer(header, request, result))
+  const capacityWait = request.keys_only
+    ? undefined
+    : call.reserveResponse?.(estimateRangeBytes(result))
+  if (capacityWait === undefined) return encodeRangeResult(header, request, result)
+  return capacityWait.then(() => encodeRangeResult(header, request, result))
 }
 
-async function rangeStream(parts: KvParts, stream: ServerStream): Promise<void> {
+async function rangeStream(deps: KvDeps, stream: ServerStream): Promise<void> {
   for await (const data of stream) {
     const request = RangeRequest.decode(data)
     checkRange(request)
-    const chunks = rangeChunks(parts.store, request, parts.config.maxRequestBytes)
-    if (!request.serializable) await parts.node.linearizable()
-    const who = await parts.access.identify(stream)
-    checkRead(parts, request, who)
+    const chunks = rangeChunks(deps.store, request, deps.config.maxRequestBytes)
+    if (!request.serializable) await deps.node.linearizable()
+    const identity = await deps.access.identify(stream)
+    checkRead(deps, request, identity)
     for (const { result, headerRevision } of chunks) {
-      const header =
-        headerRevision === undefined ? undefined : parts.headers.encoded(headerRevision)
-      await stream.write(bytesField(1, rangeAnswer(header, request, result)))
+      const header = headerRevision === undefined ? undefined : deps.headers.encoded(headerRevision)
+      await stream.write(encodeBytesField(1, encodeRangeResult(header, request, result)))
     }
     // What was sent last may have been closed to the user meanwhile.
-    if (who !== undefined && who.revision !== parts.auth.revision) {
+    if (identity !== undefined && identity.revision !== deps.auth.revision) {
       throw new EtcdError('authOldRevision')
     }
     return
   }
 }
 
-function put(parts: KvParts, data: Buffer, call: ServerCall): Promise<Outcome> {
+function put(deps: KvDeps, data: Buffer, call: ServerCall): Promise<Outcome> {
   const request = PutRequest.decode(data)
-  const room = parts.quotaCheck(putCost(request))
-  if (room !== undefined) return room.then(() => put(parts, data, call))
+  const quotaRejection = deps.quotaCheck(putCost(request))
+  if (quotaRejection !== undefined) return quotaRejection.then(() => put(deps, data, call))
   checkPutRequest(request)
-  return propose(parts, requestField.put, data, { caller: call, request: { put: request } })
+  return propose(deps, requestField.put, data, { caller: call, request: { put: request } })
 }
 
-function deleteRange(parts: KvParts, data: Buffer, call: ServerCall): Promise<Outcome> {
+function deleteRange(deps: KvDeps, data: Buffer, call: ServerCall): Promise<Outcome> {
   const request = DeleteRangeRequest.decode(data)
   checkDeleteRequest(request)
-  const known = { caller: call, request: { delete_range: request } }
-  return propose(parts, requestField.deleteRange, data, known)
+  const options = { caller: call, request: { delete_range: request } }
+  return propose(deps, requestField.deleteRange, data, options)
 }
 
 /** Most calls have nothing to wait for before the log, and then do not: waiting has its price. */
 function propose(
-  { access, proposer }: KvParts,
+  { access, proposer }: KvDeps,
   field: RequestField,
   data: Buffer,
   { caller, request }: { caller: ServerCall; request: ProposeOptions['request'] },
 ): Promise<Outcome> {
-  const who = access.identify(caller)
-  if (!(who instanceof Promise)) return proposer.propose(field, data, { who, caller, request })
-  return who.then((known) => proposer.propose(field, data, { who: known, caller, request }))
+  const identity = access.identify(caller)
+  if (!(identity instanceof Promise))
+    return proposer.propose(field, data, { identity, caller, request })
+  return identity.then((resolvedIdentity) =>
+    proposer.propose(field, data, { identity: resolvedIdentity, caller, request }),
+  )
 }
 
-function operation({ headers }: KvParts, outcome: Outcome): Buffer {
+function encodeWriteOutcome({ headers }: KvDeps, outcome: Outcome): Buffer {
   if (outcome.kind !== 'operation') throw new Error(`${outcome.kind} is no outcome of a write`)
-  return operationAnswer(headers.encoded(outcome.revision), outcome.result)
+  return encodeOpResult(headers.encoded(outcome.revision), outcome.result)
 }
 
-async function txn(parts: KvParts, data: Buffer, call: ServerCall): Promise<Buffer> {
+async function txn(deps: KvDeps, data: Buffer, call: ServerCall): Promise<Buffer> {
   const request = TxnRequest.decode(data)
-  const room = parts.quotaCheck(txnCost(request))
-  if (room !== undefined) await room
-  checkTxnRequest(request, parts.config.maxTxnOps)
-  if (isReadOnly(request)) return readOnlyTxn(parts, request, call)
-  const outcome = await propose(parts, requestField.txn, data, {
+  const quotaRejection = deps.quotaCheck(txnCost(request))
+  if (quotaRejection !== undefined) await quotaRejection
+  checkTxnRequest(request, deps.config.maxTxnOps)
+  if (isReadOnly(request)) return readOnlyTxn(deps, request, call)
+  const outcome = await propose(deps, requestField.txn, data, {
     caller: call,
     request: { txn: request },
   })
   if (outcome.kind !== 'txn') throw new Error(`${outcome.kind} is no outcome of a txn`)
-  const waits = call.roomFor?.(txnBytes(outcome.result))
-  if (waits !== undefined) await waits
-  return txnAnswer(parts.headers.encoded(outcome.revision), outcome.result)
+  const capacityWait = call.reserveResponse?.(estimateTxnBytes(outcome.result))
+  if (capacityWait !== undefined) await capacityWait
+  return encodeTxnResult(deps.headers.encoded(outcome.revision), outcome.result)
 }
 
-async function readOnlyTxn(parts: KvParts, request: TxnRequest, call: ServerCall): Promise<Buffer> {
-  const { store, node, headers } = parts
+async function readOnlyTxn(deps: KvDeps, request: TxnRequest, call: ServerCall): Promise<Buffer> {
+  const { store, node, headers } = deps
   if (!isSerializable(request)) await node.linearizable()
-  checkTxn(parts, request, await parts.access.identify(call))
+  checkTxn(deps, request, await deps.access.identify(call))
   const path = choosePath(store, request)
-  checkPath(store, request, path, parts.lessor)
+  checkPath(store, request, path, deps.lessor)
   const result = executeReads(store, request, path)
   const header = headers.encoded(store.revision)
-  const waits = call.roomFor?.(txnBytes(result))
-  if (waits !== undefined) await waits
-  return txnAnswer(header, result)
+  const capacityWait = call.reserveResponse?.(estimateTxnBytes(result))
+  if (capacityWait !== undefined) await capacityWait
+  return encodeTxnResult(header, result)
 }
 
-async function compact(parts: KvParts, data: Buffer, call: ServerCall): Promise<Uint8Array> {
+async function compact(deps: KvDeps, data: Buffer, call: ServerCall): Promise<Uint8Array> {
   const { physical } = CompactionRequest.decode(data)
-  const who = await parts.access.identify(call)
-  const outcome = await parts.proposer.propose(requestField.compaction, data, { who, caller: call })
+  const identity = await deps.access.identify(call)
+  const outcome = await deps.proposer.propose(requestField.compaction, data, {
+    identity,
+    caller: call,
+  })
   if (outcome.kind !== 'compaction') throw new EtcdError('compacted')
   if (physical) await outcome.removed
-  return CompactionResponse.encode({ header: parts.headers.message(outcome.revision) }).finish()
+  return CompactionResponse.encode({ header: deps.headers.message(outcome.revision) }).finish()
 }
 
 /**
@@ -198,23 +211,23 @@ function checkDeleteRequest(request: DeleteRangeRequest): void {
  */
 function checkTxnRequest(request: TxnRequest, opsMax: number): void {
   checkOperations(request, opsMax)
-  if (mayRepeatKeys(request.success)) changedKeys(request.success)
-  if (mayRepeatKeys(request.failure)) changedKeys(request.failure)
+  if (mayRepeatKeys(request.success)) checkDuplicateKeys(request.success)
+  if (mayRepeatKeys(request.failure)) checkDuplicateKeys(request.failure)
 }
 
 /** One operation that is no transaction has no other to be at odds with. */
 const mayRepeatKeys = (ops: readonly RequestOp[]): boolean => {
-  const changes = ops.filter((op) => op.request_range === undefined)
-  return changes.length > 1 || changes[0]?.request_txn !== undefined
+  const writes = ops.filter((op) => op.request_range === undefined)
+  return writes.length > 1 || writes[0]?.request_txn !== undefined
 }
 
 function checkOperations(request: TxnRequest, opsMax: number): void {
   const { compare, success, failure } = request
-  const used = Math.max(compare.length, success.length, failure.length)
-  if (used > opsMax) throw new EtcdError('tooManyOps')
+  const usedOps = Math.max(compare.length, success.length, failure.length)
+  if (usedOps > opsMax) throw new EtcdError('tooManyOps')
   for (const { key } of compare) if (key.length === 0) throw new EtcdError('emptyKey')
-  for (const op of success) checkOperation(op, opsMax - used)
-  for (const op of failure) checkOperation(op, opsMax - used)
+  for (const op of success) checkOperation(op, opsMax - usedOps)
+  for (const op of failure) checkOperation(op, opsMax - usedOps)
 }
 
 function checkOperation(op: RequestOp, opsMax: number): void {
@@ -226,7 +239,7 @@ function checkOperation(op: RequestOp, opsMax: number): void {
 }
 
 /** Keys that a list of operations puts, and intervals that it deletes. */
-interface Changes {
+interface ModifiedKeys {
   puts: Set<string>
   deletes: Interval[]
 }
@@ -243,35 +256,35 @@ interface Interval {
  * (`\0`) covers nothing here, as in etcd.
  * @throws EtcdError duplicateKey
  */
-function changedKeys(ops: readonly RequestOp[]): Changes {
+function checkDuplicateKeys(ops: readonly RequestOp[]): ModifiedKeys {
   const puts = new Set<string>()
   const deletes: Interval[] = ops.flatMap((op) =>
-    op.request_delete_range ? [interval(op.request_delete_range)] : [],
+    op.request_delete_range ? [toInterval(op.request_delete_range)] : [],
   )
-  const claim = (key: string) => {
+  const checkUnmodified = (key: string) => {
     if (puts.has(key) || deletes.some((each) => covers(each, key))) {
       throw new EtcdError('duplicateKey')
     }
   }
   for (const { request_txn: nested } of ops) {
     if (nested === undefined) continue
-    const success = changedKeys(nested.success)
-    const failure = changedKeys(nested.failure)
-    const both = new Set([...success.puts, ...failure.puts])
-    for (const key of both) claim(key)
-    for (const key of both) puts.add(key)
+    const success = checkDuplicateKeys(nested.success)
+    const failure = checkDuplicateKeys(nested.failure)
+    const nestedPuts = new Set([...success.puts, ...failure.puts])
+    for (const key of nestedPuts) checkUnmodified(key)
+    for (const key of nestedPuts) puts.add(key)
     deletes.push(...success.deletes, ...failure.deletes)
   }
   for (const { request_put: put } of ops) {
     if (put === undefined) continue
     const key = put.key.toString('latin1')
-    claim(key)
+    checkUnmodified(key)
     puts.add(key)
   }
   return { puts, deletes }
 }
 
-function interval(request: DeleteRangeRequest): Interval {
+function toInterval(request: DeleteRangeRequest): Interval {
   const end = request.range_end.length > 0 ? request.range_end.toString('latin1') : undefined
   return { begin: request.key.toString('latin1'), end }
 }

@@ -6,12 +6,12 @@ import type { ServerCall, ServerStream } from '../../protocol/grpc/server/server
 import { checkLease } from '../../storage/apply/permission.js'
 import { requestField } from '../proposer.js'
 import { leaseGrantCost } from '../request-cost.js'
-import { expected, type MethodTable, service, streaming, unary } from './handlers.js'
-import type { ServiceParts } from './parts.js'
+import { expectOutcome, type MethodTable, service, streaming, unary } from './handlers.js'
+import type { ServiceDeps } from './service-deps.js'
 
 /** What this service uses of its member. */
-type LeaseParts = Pick<
-  ServiceParts,
+type LeaseDeps = Pick<
+  ServiceDeps,
   | 'store'
   | 'lessor'
   | 'auth'
@@ -24,26 +24,29 @@ type LeaseParts = Pick<
   | 'quotaCheck'
 >
 
-export function leaseService(parts: LeaseParts): MethodTable {
+export function leaseService(deps: LeaseDeps): MethodTable {
   return service('etcdserverpb.Lease', {
-    LeaseGrant: unary((data, call) => grant(parts, data, call)),
-    LeaseRevoke: unary((data, call) => revoke(parts, data, call)),
-    LeaseKeepAlive: streaming((stream) => keepAlive(parts, stream)),
-    LeaseTimeToLive: unary((data, call) => timeToLive(parts, data, call)),
-    LeaseLeases: unary((_, call) => leases(parts, call)),
+    LeaseGrant: unary((data, call) => grant(deps, data, call)),
+    LeaseRevoke: unary((data, call) => revoke(deps, data, call)),
+    LeaseKeepAlive: streaming((stream) => keepAlive(deps, stream)),
+    LeaseTimeToLive: unary((data, call) => timeToLive(deps, data, call)),
+    LeaseLeases: unary((_, call) => listLeases(deps, call)),
   })
 }
 
-async function grant(parts: LeaseParts, data: Buffer, call: ServerCall): Promise<Uint8Array> {
-  const { ids, lessor, proposer, headers, access } = parts
+async function grant(deps: LeaseDeps, data: Buffer, call: ServerCall): Promise<Uint8Array> {
+  const { ids, lessor, proposer, headers, access } = deps
   const request = rpc.LeaseGrantRequest.decode(data)
   lessor.checkTtl(Number(request.TTL))
-  await parts.quotaCheck(leaseGrantCost(request))
+  await deps.quotaCheck(leaseGrantCost(request))
   const id = request.ID === '0' ? ids.nextLease().toString() : request.ID
-  const named = rpc.LeaseGrantRequest.encode({ ...request, ID: id }).finish()
-  const who = await access.identify(call)
-  const granted = await proposer.propose(requestField.leaseGrant, named, { who, caller: call })
-  const outcome = expected(granted, 'leaseGrant')
+  const message = rpc.LeaseGrantRequest.encode({ ...request, ID: id }).finish()
+  const identity = await access.identify(call)
+  const grantOutcome = await proposer.propose(requestField.leaseGrant, message, {
+    identity,
+    caller: call,
+  })
+  const outcome = expectOutcome(grantOutcome, 'leaseGrant')
   return rpc.LeaseGrantResponse.encode({
     header: headers.message(outcome.revision),
     ID: outcome.id.toString(),
@@ -52,10 +55,10 @@ async function grant(parts: LeaseParts, data: Buffer, call: ServerCall): Promise
   }).finish()
 }
 
-async function revoke({ proposer, headers, access }: LeaseParts, data: Buffer, call: ServerCall) {
-  const who = await access.identify(call)
-  const outcome = await proposer.propose(requestField.leaseRevoke, data, { who, caller: call })
-  const { revision } = expected(outcome, 'done')
+async function revoke({ proposer, headers, access }: LeaseDeps, data: Buffer, call: ServerCall) {
+  const identity = await access.identify(call)
+  const outcome = await proposer.propose(requestField.leaseRevoke, data, { identity, caller: call })
+  const { revision } = expectOutcome(outcome, 'done')
   return rpc.LeaseRevokeResponse.encode({ header: headers.message(revision) }).finish()
 }
 
@@ -63,32 +66,32 @@ async function revoke({ proposer, headers, access }: LeaseParts, data: Buffer, c
  * One answer for each request, in order; TTL 0 says that the lease is gone, which is no error. The
  * header is taken before the renewal, so that its revision is not newer than what the client knows.
  */
-async function keepAlive(parts: LeaseParts, stream: ServerStream): Promise<void> {
-  const { headers, store } = parts
+async function keepAlive(deps: LeaseDeps, stream: ServerStream): Promise<void> {
+  const { headers, store } = deps
   for await (const data of stream) {
     const { ID } = rpc.LeaseKeepAliveRequest.decode(data)
     const header = headers.message(store.revision)
-    await checkKeys(parts, [BigInt(ID)], 'write', stream)
-    const ttlSeconds = await parts.leases.renew(BigInt(ID), stream.signal)
+    await checkLeaseKeyAccess(deps, [BigInt(ID)], 'write', stream)
+    const ttlSeconds = await deps.leases.renew(BigInt(ID), stream.signal)
     const TTL = String(ttlSeconds ?? 0)
     await stream.write(rpc.LeaseKeepAliveResponse.encode({ header, ID, TTL }).finish())
   }
 }
 
-async function timeToLive(parts: LeaseParts, data: Buffer, call: ServerCall): Promise<Uint8Array> {
-  const { headers, store, auth } = parts
+async function timeToLive(deps: LeaseDeps, data: Buffer, call: ServerCall): Promise<Uint8Array> {
+  const { headers, store, auth } = deps
   const { ID, keys } = rpc.LeaseTimeToLiveRequest.decode(data)
-  const asked = { revision: store.revision, authRevision: auth.revision }
-  if (keys) await checkKeys(parts, [BigInt(ID)], 'read', call)
-  const lease = await parts.leases.timeToLive(BigInt(ID), keys, call.signal)
+  const atStart = { revision: store.revision, authRevision: auth.revision }
+  if (keys) await checkLeaseKeyAccess(deps, [BigInt(ID)], 'read', call)
+  const lease = await deps.leases.timeToLive(BigInt(ID), keys, call.signal)
   // A lease that is gone stays gone, so any revision since then names the answer.
-  if (lease === undefined) await parts.node.linearizable()
+  if (lease === undefined) await deps.node.linearizable()
   // The leader may have answered after the keys were closed to the user.
-  if (keys && auth.isEnabled && auth.revision !== asked.authRevision) {
+  if (keys && auth.isEnabled && auth.revision !== atStart.authRevision) {
     throw new EtcdError('authOldRevision')
   }
   // Never newer than the keys: a client may watch from the next revision on.
-  const revision = lease === undefined ? store.revision : lease.revision || asked.revision
+  const revision = lease === undefined ? store.revision : lease.revision || atStart.revision
   return rpc.LeaseTimeToLiveResponse.encode({
     header: headers.message(revision),
     ID,
@@ -98,9 +101,9 @@ async function timeToLive(parts: LeaseParts, data: Buffer, call: ServerCall): Pr
   }).finish()
 }
 
-async function leases(parts: LeaseParts, call: ServerCall): Promise<Uint8Array> {
-  const { lessor, headers, store } = parts
-  await checkKeys(parts, lessor.leases(), 'read', call)
+async function listLeases(deps: LeaseDeps, call: ServerCall): Promise<Uint8Array> {
+  const { lessor, headers, store } = deps
+  await checkLeaseKeyAccess(deps, lessor.leases(), 'read', call)
   return rpc.LeaseLeasesResponse.encode({
     header: headers.message(store.revision),
     leases: lessor.leases().map((id) => ({ ID: id.toString() })),
@@ -108,14 +111,14 @@ async function leases(parts: LeaseParts, call: ServerCall): Promise<Uint8Array> 
 }
 
 /** Those that only ask for the time of a lease need nothing but a name. @throws EtcdError */
-async function checkKeys(
-  parts: LeaseParts,
+async function checkLeaseKeyAccess(
+  deps: LeaseDeps,
   ids: readonly bigint[],
   access: 'read' | 'write',
   call: ServerCall,
 ): Promise<void> {
-  if (!parts.auth.isEnabled) return
-  const who = await parts.access.identify(call)
-  if (who === undefined) throw new EtcdError('userEmpty')
-  for (const id of ids) checkLease(parts, id, access, who)
+  if (!deps.auth.isEnabled) return
+  const identity = await deps.access.identify(call)
+  if (identity === undefined) throw new EtcdError('userEmpty')
+  for (const id of ids) checkLease(deps, id, access, identity)
 }

@@ -8,50 +8,50 @@ import {
   UnlockResponse,
 } from '../../protocol/etcd/gen/lock.js'
 import * as rpc from '../../protocol/etcd/gen/rpc.js'
-import { type Handler, rpcErrorOf, type ServerCall } from '../../protocol/grpc/server/server.js'
+import { type Handler, type ServerCall, toRpcError } from '../../protocol/grpc/server/server.js'
 import { RpcError, Status } from '../../protocol/grpc/status.js'
 import type { WatchEvent } from '../../storage/mvcc/watch-event.js'
 import type { WatchHub } from '../../storage/mvcc/watch-hub.js'
 import { WatchStream } from '../../storage/mvcc/watch-stream.js'
 import { type MethodTable, service, unary } from './handlers.js'
-import type { ServiceParts } from './parts.js'
+import type { ServiceDeps } from './service-deps.js'
 
-export function lockService({ hub }: Pick<ServiceParts, 'hub'>, methods: Methods): MethodTable {
+export function lockService({ hub }: Pick<ServiceDeps, 'hub'>, methods: HandlerMap): MethodTable {
   return service('v3lockpb.Lock', {
-    Lock: unary((data, call) => asUnknown(lock(hub, methods, { data, call }))),
-    Unlock: unary((data, call) => asUnknown(unlock(methods, { data, call }))),
+    Lock: unary((data, call) => withUnknownStatus(lock(hub, methods, { data, call }))),
+    Unlock: unary((data, call) => withUnknownStatus(unlock(methods, { data, call }))),
   })
 }
 
-interface Asked {
+interface UnaryRequest {
   data: Buffer
   call: ServerCall
 }
 
-async function lock(hub: ServiceParts['hub'], methods: Methods, { data, call }: Asked) {
-  const { name, lease: given } = LockRequest.decode(data)
-  const caller = callerFor(methods, call)
-  const lease = await sessionLease(caller, given)
-  const claimed = await claim(caller, { name, lease, value: Buffer.alloc(0) })
-  const { key, revision } = claimed
-  if (claimed.owner === undefined || claimed.owner.create_revision === revision) {
-    return LockResponse.encode({ header: claimed.header, key }).finish()
+async function lock(hub: ServiceDeps['hub'], methods: HandlerMap, { data, call }: UnaryRequest) {
+  const { name, lease: requestedLease } = LockRequest.decode(data)
+  const client = localClientFor(methods, call)
+  const lease = await sessionLease(client, requestedLease)
+  const entry = await enqueue(client, { name, lease, value: Buffer.alloc(0) })
+  const { key, revision } = entry
+  if (entry.owner === undefined || entry.owner.create_revision === revision) {
+    return LockResponse.encode({ header: entry.header, key }).finish()
   }
   try {
-    await waitForTurn(caller, hub, { name, revision, signal: call.signal })
+    await waitForTurn(client, hub, { name, revision, signal: call.signal })
   } catch (error) {
     // Nobody waits for the lock any more, so nobody must wait behind it.
-    await caller.deleteRange({ key })
+    await client.deleteRange({ key })
     throw error
   }
-  const { kvs, header } = await caller.range({ key })
+  const { kvs, header } = await client.range({ key })
   if (kvs.length === 0) throw new Error('mutex: session is expired')
   return LockResponse.encode({ header, key }).finish()
 }
 
-async function unlock(methods: Methods, { data, call }: Asked): Promise<Uint8Array> {
+async function unlock(methods: HandlerMap, { data, call }: UnaryRequest): Promise<Uint8Array> {
   const { key } = UnlockRequest.decode(data)
-  const { header } = await callerFor(methods, call).deleteRange({ key })
+  const { header } = await localClientFor(methods, call).deleteRange({ key })
   return UnlockResponse.encode({ header }).finish()
 }
 
@@ -67,13 +67,13 @@ async function unlock(methods: Methods, { data, call }: Asked): Promise<Uint8Arr
 const sessionTtlSeconds = '60'
 
 /** The lease that was given, or a new one, which nobody keeps alive but the client. */
-export async function sessionLease(caller: Caller, lease: string): Promise<string> {
+export async function sessionLease(client: LocalClient, lease: string): Promise<string> {
   if (lease !== '0') return lease
-  return (await caller.leaseGrant({ TTL: sessionTtlSeconds })).ID
+  return (await client.leaseGrant({ TTL: sessionTtlSeconds })).ID
 }
 
 /** Everything under `name/`. */
-export function queueOf(name: Buffer): { key: Buffer; range_end: Buffer } {
+export function queueRange(name: Buffer): { key: Buffer; range_end: Buffer } {
   return {
     key: Buffer.concat([name, Buffer.from('/')]),
     range_end: Buffer.concat([name, Buffer.from('0')]),
@@ -81,38 +81,38 @@ export function queueOf(name: Buffer): { key: Buffer; range_end: Buffer } {
 }
 
 /** `name/` and the lease in hexadecimal, as Go prints a signed number. */
-function claimKey(name: Buffer, lease: string): Buffer {
+function queueKey(name: Buffer, lease: string): Buffer {
   const id = BigInt(lease)
   const hex = id < 0n ? `-${(-id).toString(16)}` : id.toString(16)
   return Buffer.concat([name, Buffer.from(`/${hex}`)])
 }
 
-interface Claim {
+interface QueueEntry {
   key: Buffer
   /** At which the key was created, now or by an earlier call with the same lease. */
   revision: string
   header: rpc.ResponseHeader | undefined
   /** The key as it was found; undefined: it is new. */
-  found: KeyValue | undefined
+  existingKv: KeyValue | undefined
   /** The first in the queue. */
   owner: KeyValue | undefined
 }
 
 /** Takes a place in the queue, or finds the one that the lease already has. */
-export async function claim(
-  caller: Caller,
+export async function enqueue(
+  client: LocalClient,
   { name, lease, value }: { name: Buffer; lease: string; value: Buffer },
-): Promise<Claim> {
-  const key = claimKey(name, lease)
-  const first = { request_range: { ...queueOf(name), ...oldestFirst } }
-  const { header, succeeded, responses } = await caller.txn({
+): Promise<QueueEntry> {
+  const key = queueKey(name, lease)
+  const getOwner = { request_range: { ...queueRange(name), ...oldestFirst } }
+  const { header, succeeded, responses } = await client.txn({
     compare: [{ key, target: 1, result: 0, create_revision: '0' }],
-    success: [{ request_put: { key, value, lease } }, first],
-    failure: [{ request_range: { key } }, first],
+    success: [{ request_put: { key, value, lease } }, getOwner],
+    failure: [{ request_range: { key } }, getOwner],
   })
-  const found = succeeded ? undefined : responses[0]?.response_range?.kvs[0]
-  const revision = found?.create_revision ?? header?.revision ?? '0'
-  return { key, revision, header, found, owner: responses[1]?.response_range?.kvs[0] }
+  const existingKv = succeeded ? undefined : responses[0]?.response_range?.kvs[0]
+  const revision = existingKv?.create_revision ?? header?.revision ?? '0'
+  return { key, revision, header, existingKv, owner: responses[1]?.response_range?.kvs[0] }
 }
 
 export const oldestFirst = {
@@ -123,30 +123,30 @@ export const oldestFirst = {
 
 /** Waits until no key of the queue is older than `revision`. @throws when the signal aborts */
 export async function waitForTurn(
-  caller: Caller,
+  client: LocalClient,
   hub: WatchHub,
   { name, revision, signal }: { name: Buffer; revision: string; signal: AbortSignal },
 ): Promise<void> {
-  const older = {
-    ...queueOf(name),
+  const predecessorQuery = {
+    ...queueRange(name),
     sort_order: rpc.RangeRequest_SortOrder.DESCEND,
     sort_target: rpc.RangeRequest_SortTarget.CREATE,
     limit: '1',
     max_create_revision: String(Number(revision) - 1),
   }
   for (;;) {
-    const { kvs, header } = await caller.range(older)
-    const last = kvs[0]
-    if (last === undefined) return
+    const { kvs, header } = await client.range(predecessorQuery)
+    const predecessor = kvs[0]
+    if (predecessor === undefined) return
     const from = Number(header?.revision ?? 0)
-    for await (const { type } of changes(hub, { key: last.key, from, signal })) {
+    for await (const { type } of watchEvents(hub, { key: predecessor.key, from, signal })) {
       if (type === 'delete') break
     }
   }
 }
 
 /** What happens to a key, or in a range, from a revision on. @throws when the signal aborts */
-export async function* changes(
+export async function* watchEvents(
   hub: WatchHub,
   range: { key: Buffer; end?: Buffer; from: number; signal: AbortSignal },
 ): AsyncGenerator<WatchEvent, void, void> {
@@ -173,12 +173,12 @@ export async function* changes(
  * itself would reach, with the client's own token, so that it may do neither more nor less than it
  * could do alone.
  */
-export type Caller = ReturnType<typeof callerFor>
+export type LocalClient = ReturnType<typeof localClientFor>
 
-export type Methods = ReadonlyMap<string, Handler>
+export type HandlerMap = ReadonlyMap<string, Handler>
 
 /** Speaks for the client of `call`. */
-export function callerFor(methods: Methods, call: ServerCall) {
+export function localClientFor(methods: HandlerMap, call: ServerCall) {
   const method =
     <Request, Response>(
       name: string,
@@ -190,8 +190,8 @@ export function callerFor(methods: Methods, call: ServerCall) {
       const handler = methods.get(path)
       if (handler?.kind !== 'unary') throw new Error(`${path} is no unary method`)
       const bytes = Buffer.from(request.encode(request.fromPartial(fields)).finish())
-      const answer = await handler.handle(bytes, { ...borrowed(call), path })
-      return response.decode(Buffer.from(answer))
+      const responseBytes = await handler.handle(bytes, { ...copyCallFields(call), path })
+      return response.decode(Buffer.from(responseBytes))
     }
   return {
     range: method('KV/Range', rpc.RangeRequest, rpc.RangeResponse),
@@ -202,13 +202,13 @@ export function callerFor(methods: Methods, call: ServerCall) {
 }
 
 /** A call's fields are looked up when asked for, so they cannot be spread. */
-const borrowed = ({ metadata, signal, peer }: ServerCall) => ({ metadata, signal, peer })
+const copyCallFields = ({ metadata, signal, peer }: ServerCall) => ({ metadata, signal, peer })
 
 /** These services are clients of the others, and pass on what they hear as a text of no code. */
-export async function asUnknown<T>(answer: Promise<T>): Promise<T> {
+export async function withUnknownStatus<T>(result: Promise<T>): Promise<T> {
   try {
-    return await answer
+    return await result
   } catch (thrown) {
-    throw new RpcError(Status.unknown, rpcErrorOf(thrown).details, { cause: thrown })
+    throw new RpcError(Status.unknown, toRpcError(thrown).details, { cause: thrown })
   }
 }

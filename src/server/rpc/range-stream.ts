@@ -9,8 +9,13 @@ import {
   RangeRequest_SortTarget as Target,
 } from '../../protocol/etcd/gen/rpc.js'
 import { RpcError, Status } from '../../protocol/grpc/status.js'
-import { executeRange, type RangeResult, type Reader, rangeEnd } from '../../storage/apply/range.js'
-import type { Stored } from '../../storage/mvcc/key-index.js'
+import {
+  executeRange,
+  normalizeRangeEnd,
+  type RangeReader,
+  type RangeResult,
+} from '../../storage/apply/range.js'
+import type { StoredRecord } from '../../storage/mvcc/key-index.js'
 
 const firstChunkKeys = 10
 
@@ -27,27 +32,27 @@ interface Chunk {
  * @throws RpcError unimplemented for what cannot be streamed in key order
  */
 export function* rangeChunks(
-  store: Reader & { revision: number },
+  store: RangeReader & { revision: number },
   request: RangeRequest,
   requestBytesMax: number,
 ): Generator<Chunk, void, void> {
   checkStreamable(request)
-  const whole = executeRange(store, { ...request, count_only: true })
-  const current = store.revision
-  if (request.count_only) return yield { result: whole, headerRevision: current }
-  const revision = Number(request.revision) > 0 ? request.revision : String(current)
+  const countResult = executeRange(store, { ...request, count_only: true })
+  const currentRevision = store.revision
+  if (request.count_only) return yield { result: countResult, headerRevision: currentRevision }
+  const revision = Number(request.revision) > 0 ? request.revision : String(currentRevision)
   const limit = Math.max(Number(request.limit), 0)
-  let left = limit > 0 ? Math.min(limit, whole.count) : whole.count
+  let remainingKeys = limit > 0 ? Math.min(limit, countResult.count) : countResult.count
   let keysMax = firstChunkKeys
-  const next = itemsOf(store, { ...request, revision })
+  const readNext = newItemReader(store, { ...request, revision })
   for (;;) {
-    const size = Math.min(keysMax, left)
-    const items = next(size)
-    left -= items.length
-    const isLast = left <= 0 || items.length < size
-    const more = isLast && limit > 0 && whole.count > limit
-    const result = { items, more, count: isLast ? whole.count : 0 }
-    yield { result, headerRevision: isLast ? current : undefined }
+    const size = Math.min(keysMax, remainingKeys)
+    const items = readNext(size)
+    remainingKeys -= items.length
+    const isLast = remainingKeys <= 0 || items.length < size
+    const more = isLast && limit > 0 && countResult.count > limit
+    const result = { items, more, count: isLast ? countResult.count : 0 }
+    yield { result, headerRevision: isLast ? currentRevision : undefined }
     if (isLast) return
     const bytes = items.reduce((sum, item) => sum + item.size, 0)
     if (bytes < requestBytesMax / 2) keysMax *= 2
@@ -59,22 +64,25 @@ export function* rangeChunks(
  * In the order of keys each piece is read when its turn has come. Any other order is known only
  * once everything is there.
  */
-function itemsOf(store: Reader, request: RangeRequest): (countMax: number) => Stored[] {
+function newItemReader(
+  store: RangeReader,
+  request: RangeRequest,
+): (countMax: number) => StoredRecord[] {
   if (request.sort_target !== Target.KEY) {
     const { items } = executeRange(store, request)
-    let at = 0
+    let offset = 0
     return (countMax) => {
-      at += countMax
-      return items.slice(at - countMax, at)
+      offset += countMax
+      return items.slice(offset - countMax, offset)
     }
   }
   let { key } = request
-  const end = rangeEnd(request.range_end)
+  const end = normalizeRangeEnd(request.range_end)
   const revision = Number(request.revision)
   return (countMax) => {
     // To count what is left for each piece would take the square of the time.
-    const at = { revision, limit: Math.max(countMax, 1), isUncounted: true }
-    const { items } = store.range(key, end, at)
+    const limit = Math.max(countMax, 1)
+    const { items } = store.range(key, end, { revision, limit, isUncounted: true })
     const last = items.at(-1)
     if (last !== undefined) key = Buffer.concat([last.key, Buffer.alloc(1)])
     return items
@@ -83,8 +91,8 @@ function itemsOf(store: Reader, request: RangeRequest): (countMax: number) => St
 
 /** As etcd, which takes a target without an order, and refuses most orders. */
 function checkStreamable({ sort_target: target, sort_order: order, ...request }: RangeRequest) {
-  const isDefault = order === Order.NONE || (order === Order.ASCEND && target === Target.KEY)
-  if (!isDefault) {
+  const isDefaultOrder = order === Order.NONE || (order === Order.ASCEND && target === Target.KEY)
+  if (!isDefaultOrder) {
     throw new RpcError(Status.unimplemented, 'RangeStream does not support custom sort orders')
   }
   const filters = [

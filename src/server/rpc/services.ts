@@ -15,31 +15,35 @@ import { kvService } from './kv.js'
 import { leaseService } from './lease.js'
 import { lockService } from './lock.js'
 import { maintenanceService } from './maintenance.js'
-import type { ServiceParts } from './parts.js'
+import type { ServiceDeps } from './service-deps.js'
 import { watchService } from './watch.js'
-import { wellFormed } from './well-formed.js'
+import { withWireValidation } from './well-formed.js'
 
-export function services(parts: ServiceParts): ReadonlyMap<string, Handler> {
+export function newServiceHandlers(deps: ServiceDeps): ReadonlyMap<string, Handler> {
   const methods = [
-    ...kvService(parts),
-    ...watchService(parts),
-    ...leaseService(parts),
-    ...clusterService(parts),
-    ...maintenanceService(parts),
-    ...authService(parts),
+    ...kvService(deps),
+    ...watchService(deps),
+    ...leaseService(deps),
+    ...clusterService(deps),
+    ...maintenanceService(deps),
+    ...authService(deps),
   ]
-  const own = new Map(methods.map(([path, handler]) => [path, guarded(parts, path, handler)]))
-  const all = [
-    ...own,
-    ...lockService(parts, own),
-    ...electionService(parts, own),
+  const coreHandlers = new Map(
+    methods.map(([path, handler]) => [path, withGuards(deps, path, handler)]),
+  )
+  const allHandlers = [
+    ...coreHandlers,
+    ...lockService(deps, coreHandlers),
+    ...electionService(deps, coreHandlers),
     ...healthService(),
   ] as const
-  return new Map(all.map(([path, handler]) => [path, wellFormed(path, handler, parts.log)]))
+  return new Map(
+    allHandlers.map(([path, handler]) => [path, withWireValidation(path, handler, deps.log)]),
+  )
 }
 
 /** What this service uses of its member. */
-type GuardParts = Pick<ServiceParts, 'access' | 'node' | 'leaderless' | 'isLearner' | 'whenReady'>
+type GuardDeps = Pick<ServiceDeps, 'access' | 'node' | 'leaderless' | 'isLearner' | 'whenReady'>
 
 /** Range is answered if it is serializable, which its handler sees. */
 const learnerMethods: ReadonlySet<string> = new Set([
@@ -49,7 +53,7 @@ const learnerMethods: ReadonlySet<string> = new Set([
 ])
 
 /** A member that is not ready answers these: they say what it waits for. */
-const earlyMethods: ReadonlySet<string> = new Set([
+const methodsBeforeReady: ReadonlySet<string> = new Set([
   '/etcdserverpb.Cluster/MemberList',
   '/etcdserverpb.Maintenance/Status',
 ])
@@ -61,33 +65,33 @@ const earlyMethods: ReadonlySet<string> = new Set([
  * while, so that it can look for another member. While authentication is on, some methods are for
  * users only, or for administrators.
  */
-export function guarded(parts: GuardParts, path: string, handler: Handler): Handler {
-  const { access } = parts
+export function withGuards(deps: GuardDeps, path: string, handler: Handler): Handler {
+  const { access } = deps
   const check = (call: ServerCall) => {
-    if (parts.isLearner() && !learnerMethods.has(path)) {
+    if (deps.isLearner() && !learnerMethods.has(path)) {
       throw new EtcdError('notSupportedForLearner')
     }
-    if (parts.node.leader === 0n && needsLeader(call)) throw new EtcdError('noLeader')
+    if (deps.node.leader === 0n && needsLeader(call)) throw new EtcdError('noLeader')
   }
   if (handler.kind === 'stream') {
     return streaming(async (stream) => {
-      await parts.whenReady()
+      await deps.whenReady()
       check(stream)
       await access.check(path, stream)
-      await withLeader(parts, stream, handler.handle(stream))
+      await raceLeaderLoss(deps, stream, handler.handle(stream))
     })
   }
   // Most calls have nothing to wait for, and then do not: a promise is a part of a call's price.
   const handle: UnaryHandler = (request, call) => {
     check(call)
-    const permitted = access.check(path, call)
-    return permitted === undefined
+    const accessCheck = access.check(path, call)
+    return accessCheck === undefined
       ? handler.handle(request, call)
-      : permitted.then(() => handler.handle(request, call))
+      : accessCheck.then(() => handler.handle(request, call))
   }
-  if (earlyMethods.has(path)) return unary(handle)
+  if (methodsBeforeReady.has(path)) return unary(handle)
   return unary((request, call) => {
-    const ready = parts.whenReady()
+    const ready = deps.whenReady()
     return ready === undefined ? handle(request, call) : ready.then(() => handle(request, call))
   })
 }
@@ -95,8 +99,12 @@ export function guarded(parts: GuardParts, path: string, handler: Handler): Hand
 const needsLeader = ({ metadata }: ServerCall): boolean => metadata.hasleader === 'true'
 
 /** Ends with the handler, or with the leader if the client asked for one. */
-function withLeader({ leaderless }: GuardParts, stream: ServerStream, handled: Promise<void>) {
-  if (!needsLeader(stream)) return handled
-  const { lost, forget } = leaderless.watch()
-  return Promise.race([handled, lost]).finally(forget)
+function raceLeaderLoss(
+  { leaderless }: GuardDeps,
+  stream: ServerStream,
+  handlerPromise: Promise<void>,
+) {
+  if (!needsLeader(stream)) return handlerPromise
+  const { lost, unsubscribe } = leaderless.watch()
+  return Promise.race([handlerPromise, lost]).finally(unsubscribe)
 }

@@ -2,12 +2,21 @@
 // the SHA-256 of them all. Answers are put together by hand, all in the same memory: the generated
 // code would copy each byte twice, into memory that is garbage at once.
 import { createHash } from 'node:crypto'
-import { fieldSize, numberSize, writeField, writeNumber } from '../../protocol/etcd/fields.js'
-import { type Framed, messageHeadBytes, writeMessageHead } from '../../protocol/grpc/frame.js'
+import {
+  fieldSize,
+  numberFieldSize,
+  writeField,
+  writeNumberField,
+} from '../../protocol/etcd/field-writer.js'
+import {
+  type FramedMessages,
+  messagePrefixBytes,
+  writeMessagePrefix,
+} from '../../protocol/grpc/message-framing.js'
 import type { ServerStream } from '../../protocol/grpc/server/server.js'
 import { planDatabase } from '../../storage/bbolt/writer.js'
 import { framedWriter } from './handlers.js'
-import type { ServiceParts } from './parts.js'
+import type { ServiceDeps } from './service-deps.js'
 
 /** As etcd: pieces small enough that a slow client holds little memory. */
 const blobBytes = 32 * 1024
@@ -17,35 +26,37 @@ const tag = { remainingBytes: 0x10, blob: 0x1a, version: 0x22 } as const
 
 /** The view is taken at the first step, so writes go on meanwhile. */
 export async function sendSnapshot(
-  { capture, membership }: ServiceParts,
+  { capture, membership }: ServiceDeps,
   stream: ServerStream,
 ): Promise<void> {
   const plan = await planDatabase(capture())
   const write = framedWriter(stream)
-  const answer = answerMaker(Buffer.from(membership.storageVersion))
+  const encodeResponse = newResponseEncoder(Buffer.from(membership.storageVersion))
   const digest = createHash('sha256')
-  let remaining = plan.sizeBytes
+  let remainingBytes = plan.sizeBytes
   for await (const chunk of plan.chunks()) {
     digest.update(chunk)
-    for (let at = 0; at < chunk.length; at += blobBytes) {
-      const blob = chunk.subarray(at, at + blobBytes)
-      remaining -= blob.length
-      await write(answer(blob, remaining))
+    for (let offset = 0; offset < chunk.length; offset += blobBytes) {
+      const blob = chunk.subarray(offset, offset + blobBytes)
+      remainingBytes -= blob.length
+      await write(encodeResponse(blob, remainingBytes))
     }
   }
-  await write(answer(digest.digest(), 0))
+  await write(encodeResponse(digest.digest(), 0))
 }
 
 /** An answer is valid until the next one is made. */
-function answerMaker(version: Buffer): (blob: Buffer, remaining: number) => Framed {
+function newResponseEncoder(
+  version: Buffer,
+): (blob: Buffer, remainingBytes: number) => FramedMessages {
   const sizeMax =
-    numberSize(Number.MAX_SAFE_INTEGER) + fieldSize(blobBytes) + fieldSize(version.length)
-  const bytes = Buffer.allocUnsafeSlow(messageHeadBytes + sizeMax)
-  return (blob, remaining) => {
-    let at = writeNumber(bytes, messageHeadBytes, tag.remainingBytes, remaining)
-    at = writeField(bytes, at, tag.blob, blob)
-    if (version.length > 0) at = writeField(bytes, at, tag.version, version)
-    writeMessageHead(bytes, 0, at - messageHeadBytes)
-    return { bytes: bytes.subarray(0, at), count: 1 }
+    numberFieldSize(Number.MAX_SAFE_INTEGER) + fieldSize(blobBytes) + fieldSize(version.length)
+  const bytes = Buffer.allocUnsafeSlow(messagePrefixBytes + sizeMax)
+  return (blob, remainingBytes) => {
+    let offset = writeNumberField(bytes, messagePrefixBytes, tag.remainingBytes, remainingBytes)
+    offset = writeField(bytes, offset, tag.blob, blob)
+    if (version.length > 0) offset = writeField(bytes, offset, tag.version, version)
+    writeMessagePrefix(bytes, 0, offset - messagePrefixBytes)
+    return { bytes: bytes.subarray(0, offset), count: 1 }
   }
 }

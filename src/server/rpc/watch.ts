@@ -9,80 +9,93 @@ import { checkRead } from '../../storage/apply/permission.js'
 import { WatchStream } from '../../storage/mvcc/watch-stream.js'
 import { requestOverheadBytes } from '../config.js'
 import { framedWriter, type MethodTable, service, streaming } from './handlers.js'
-import type { ServiceParts } from './parts.js'
-import { AnswerWriter } from './watch-answers.js'
+import type { ServiceDeps } from './service-deps.js'
+import { WatchResponseEncoder } from './watch-responses.js'
 
 /** What this service uses of its member. */
-type WatchParts = Pick<
-  ServiceParts,
-  'config' | 'hub' | 'lessor' | 'auth' | 'access' | 'headers' | 'figures' | 'clock'
+type WatchDeps = Pick<
+  ServiceDeps,
+  'config' | 'hub' | 'lessor' | 'auth' | 'access' | 'headers' | 'stats' | 'clock'
 >
 
-export function watchService(parts: WatchParts): MethodTable {
-  const { headers, figures, config } = parts
-  const answers = new AnswerWriter(headers, config.maxRequestBytes + requestOverheadBytes)
-  const watch = streaming((stream) => serve(parts, stream, { answers, figures }))
+export function watchService(deps: WatchDeps): MethodTable {
+  const { headers, stats, config } = deps
+  const encoder = new WatchResponseEncoder(headers, config.maxRequestBytes + requestOverheadBytes)
+  const watch = streaming((stream) => serveWatch(deps, stream, { encoder, stats }))
   return service('etcdserverpb.Watch', { Watch: watch })
 }
 
-async function serve(parts: WatchParts, stream: ServerStream, options: SendOptions): Promise<void> {
-  const watching = new WatchStream(parts.hub)
-  const close = () => watching.close()
+async function serveWatch(
+  deps: WatchDeps,
+  stream: ServerStream,
+  options: SendOptions,
+): Promise<void> {
+  const watchStream = new WatchStream(deps.hub)
+  const close = () => watchStream.close()
   stream.signal.addEventListener('abort', close, { once: true })
-  const ticker = parts.clock.every(parts.config.watchProgressNotifyIntervalMs, () =>
-    watching.progressTick(),
+  const ticker = deps.clock.every(deps.config.watchProgressNotifyIntervalMs, () =>
+    watchStream.progressTick(),
   )
   try {
-    await Promise.all([receive(parts, stream, watching), send(stream, watching, options)])
+    await Promise.all([
+      receiveRequests(deps, stream, watchStream),
+      sendResponses(stream, watchStream, options),
+    ])
   } finally {
     ticker.cancel()
     stream.signal.removeEventListener('abort', close)
-    watching.close()
+    watchStream.close()
   }
 }
 
-async function receive(parts: WatchParts, stream: ServerStream, watching: WatchStream) {
+async function receiveRequests(deps: WatchDeps, stream: ServerStream, watchStream: WatchStream) {
   for await (const data of stream) {
-    await watching.whenRoom()
+    await watchStream.waitForCapacity()
     const { create_request, cancel_request, progress_request } = rpc.WatchRequest.decode(data)
     if (create_request) {
-      const refusal = await refused(parts, create_request, stream)
+      const rejectionReason = await checkWatchPermission(deps, create_request, stream)
       if (stream.signal.aborted) return
-      if (refusal !== undefined) {
-        watching.refuse(refusal)
+      if (rejectionReason !== undefined) {
+        watchStream.rejectCreate(rejectionReason)
         continue
       }
-      watching.create(watchCreate(create_request))
+      watchStream.create(toWatchOptions(create_request))
     } else if (cancel_request) {
-      watching.cancel(BigInt(cancel_request.watch_id))
+      watchStream.cancel(BigInt(cancel_request.watch_id))
     } else if (progress_request) {
-      watching.requestProgress()
+      watchStream.requestProgress()
     }
   }
 }
 
 /** Reasons that the client is told as they are; all else is a denied permission to it. */
-const toldReasons: readonly string[] = ['userEmpty', 'invalidAuthToken', 'authOldRevision']
+const reportedErrorCodes: readonly string[] = ['userEmpty', 'invalidAuthToken', 'authOldRevision']
 
 /** Why the caller may not watch these keys, in the words of Go's gRPC; undefined: they may. */
-async function refused(parts: WatchParts, request: rpc.WatchCreateRequest, stream: ServerStream) {
+async function checkWatchPermission(
+  deps: WatchDeps,
+  request: rpc.WatchCreateRequest,
+  stream: ServerStream,
+) {
   // Refused for that first, and by WatchStream.
-  if (!parts.auth.isEnabled || Number(request.start_revision) < 0) return undefined
+  if (!deps.auth.isEnabled || Number(request.start_revision) < 0) return undefined
   const key = request.key.length === 0 ? firstKey : request.key
   try {
-    checkRead(parts, { key, range_end: request.range_end }, await parts.access.identify(stream))
+    checkRead(deps, { key, range_end: request.range_end }, await deps.access.identify(stream))
     return undefined
   } catch (error) {
     if (!(error instanceof EtcdError)) throw error
-    const told = toldReasons.includes(error.code) ? error : new EtcdError('permissionDenied')
-    const code = isStatusCode(told.status) ? told.status : Status.unknown
-    return `rpc error: code = ${statusName(code)} desc = ${told.message}`
+    const reportedError = reportedErrorCodes.includes(error.code)
+      ? error
+      : new EtcdError('permissionDenied')
+    const code = isStatusCode(reportedError.status) ? reportedError.status : Status.unknown
+    return `rpc error: code = ${statusName(code)} desc = ${reportedError.message}`
   }
 }
 
 const firstKey = Buffer.alloc(1)
 
-function watchCreate(request: rpc.WatchCreateRequest) {
+function toWatchOptions(request: rpc.WatchCreateRequest) {
   const { key, range_end: end, filters } = request
   return {
     key,
@@ -100,34 +113,34 @@ function watchCreate(request: rpc.WatchCreateRequest) {
 }
 
 interface SendOptions {
-  readonly answers: AnswerWriter
-  readonly figures: ServiceParts['figures']
+  readonly encoder: WatchResponseEncoder
+  readonly stats: ServiceDeps['stats']
 }
 
 /**
  * Sends what there is to tell for as long as the client takes it. By callbacks, as a thousand
  * streams may be told of one write: promises would cost more than the answers.
  */
-function send(
+function sendResponses(
   stream: ServerStream,
-  watching: WatchStream,
-  { answers, figures }: SendOptions,
+  watchStream: WatchStream,
+  { encoder, stats }: SendOptions,
 ): Promise<void> {
-  const take = () => watching.take()
+  const take = () => watchStream.take()
   const write = framedWriter(stream)
   return new Promise((resolve, reject) => {
-    const goOn = () => {
+    const flush = () => {
       try {
-        while (!watching.isClosed) {
-          const framed = answers.answers(take)
+        while (!watchStream.isClosed) {
+          const framed = encoder.encodePending(take)
           if (framed === undefined) {
-            watching.whenFilled(goOn)
+            watchStream.onceReadable(flush)
             return
           }
-          figures.watchEvents.add(framed.eventCount)
-          const room = write(framed)
-          if (room !== undefined) {
-            room.then(goOn, reject)
+          stats.watchEvents.add(framed.eventCount)
+          const backpressure = write(framed)
+          if (backpressure !== undefined) {
+            backpressure.then(flush, reject)
             return
           }
         }
@@ -136,6 +149,6 @@ function send(
         reject(error)
       }
     }
-    goOn()
+    flush()
   })
 }

@@ -8,34 +8,34 @@ import { readVarint, varintBytesMax, varintEnd } from '../../protocol/etcd/varin
 import type { Handler, ServerStream } from '../../protocol/grpc/server/server.js'
 import { RpcError, Status } from '../../protocol/grpc/status.js'
 import { goName } from '../slow-requests.js'
-import { streaming, streamWith, unary } from './handlers.js'
+import { overrideStream, streaming, unary } from './handlers.js'
 
-export function wellFormed(path: string, handler: Handler, log: Log): Handler {
+export function withWireValidation(path: string, handler: Handler, log: Log): Handler {
   const type = methods[path]?.request
   if (type === undefined) return handler
   if (handler.kind === 'stream') {
-    return streaming((stream) => handler.handle(checked(stream, type, log)))
+    return streaming((stream) => handler.handle(validatedStream(stream, type, log)))
   }
   return unary((request, call) => {
-    const problem = wireProblem(type, request)
+    const problem = findWireError(type, request)
     if (problem === undefined) return handler.handle(request, call)
     throw new RpcError(Status.internal, `grpc: error unmarshalling request: ${problem}`)
   })
 }
 
-function checked(stream: ServerStream, type: string, log: Log): ServerStream {
-  return streamWith(stream, {
+function validatedStream(stream: ServerStream, type: string, log: Log): ServerStream {
+  return overrideStream(stream, {
     async *[Symbol.asyncIterator]() {
       try {
         for await (const message of stream) {
-          const problem = wireProblem(type, message)
+          const problem = findWireError(type, message)
           if (problem === undefined) yield message
-          else throw malformed(problem)
+          else throw malformedMessageError(problem)
         }
       } catch (error) {
-        const what = brokenStreams[stream.path]
-        if (what !== undefined && error instanceof RpcError && !hasLeft(error)) {
-          log.warn(what, { error: error.message })
+        const warning = receiveFailureWarnings[stream.path]
+        if (warning !== undefined && error instanceof RpcError && !isClientGone(error)) {
+          log.warn(warning, { error: error.message })
         }
         throw error
       }
@@ -43,32 +43,32 @@ function checked(stream: ServerStream, type: string, log: Log): ServerStream {
   })
 }
 
-function malformed(problem: string): RpcError {
+function malformedMessageError(problem: string): RpcError {
   const details = `grpc: failed to unmarshal the received message: ${problem}`
   return new RpcError(Status.internal, details)
 }
 
 /** A client that goes away, or whose time is over, is nothing to tell. */
-const hasLeft = ({ code }: RpcError): boolean =>
+const isClientGone = ({ code }: RpcError): boolean =>
   code === Status.canceled || code === Status.deadlineExceeded
 
-const brokenStreams: Readonly<Record<string, string>> = {
+const receiveFailureWarnings: Readonly<Record<string, string>> = {
   '/etcdserverpb.Watch/Watch': 'failed to receive watch request from gRPC stream',
   '/etcdserverpb.Lease/LeaseKeepAlive':
     'failed to receive lease keepalive request from gRPC stream',
 }
 
-interface Field {
+interface FieldSchema {
   readonly name: string
   /** 0 varint, 1 eight bytes, 2 length and bytes, 5 four bytes. */
   readonly wireType: number
   /** Numbers of a list may come one by one or together. */
   readonly isPackable: boolean
-  readonly message: Message | undefined
+  readonly message: MessageSchema | undefined
 }
 
 /** By number. */
-type Message = readonly (Field | undefined)[]
+type MessageSchema = readonly (FieldSchema | undefined)[]
 
 /** Transactions may hold transactions, though not more deeply than they may have operations. */
 const depthMax = 1000
@@ -76,7 +76,7 @@ const depthMax = 1000
 /** As protobuf has it. */
 const fieldNumberMax = 2 ** 29 - 1
 
-const endOfBytes = 'unexpected EOF'
+const unexpectedEof = 'unexpected EOF'
 
 /**
  * Whether the bytes of a request are a message of its type, and what is wrong with them if not, in
@@ -87,71 +87,72 @@ const endOfBytes = 'unexpected EOF'
  *
  * Undefined: they are. `type` is a full name, as in etcdserverpb.RangeRequest.
  */
-export const wireProblem = (type: string, bytes: Uint8Array): string | undefined =>
-  new Reader(bytes).problemOf(messageOf(type), bytes.length, 0)
+export const findWireError = (type: string, bytes: Uint8Array): string | undefined =>
+  new WireValidator(bytes).validateMessage(messageSchema(type), bytes.length, 0)
 
-class Reader {
+class WireValidator {
   readonly #bytes: Uint8Array
-  #at = 0
+  #offset = 0
 
   constructor(bytes: Uint8Array) {
     this.#bytes = bytes
   }
 
-  problemOf(message: Message, end: number, depth: number): string | undefined {
+  validateMessage(message: MessageSchema, end: number, depth: number): string | undefined {
     if (depth > depthMax) return 'proto: exceeded maximum recursion depth'
-    while (this.#at < end) {
-      const tag = this.#tag(end)
+    while (this.#offset < end) {
+      const tag = this.#readTag(end)
       if (typeof tag === 'string') return tag
       const wireType = tag % 8
       const field = message[Math.floor(tag / 8)]
-      const problem = fieldProblem(field, wireType) ?? this.#skip(field, wireType, { end, depth })
+      const problem =
+        findWireTypeError(field, wireType) ?? this.#skipField(field, wireType, { end, depth })
       if (problem !== undefined) return problem
     }
     return undefined
   }
 
-  #skip(
-    field: Field | undefined,
+  #skipField(
+    field: FieldSchema | undefined,
     wireType: number,
     { end, depth }: { end: number; depth: number },
   ): string | undefined {
     if (wireType === 0) {
-      const value = this.#varint(end)
+      const value = this.#readVarint(end)
       return typeof value === 'string' ? value : undefined
     }
-    if (wireType === 1) return this.#jump(8, end)
-    if (wireType === 5) return this.#jump(4, end)
+    if (wireType === 1) return this.#skipBytes(8, end)
+    if (wireType === 5) return this.#skipBytes(4, end)
     if (wireType === 3) return this.#skipGroup(end, depth)
     if (wireType !== 2) return `proto: illegal wireType ${wireType}`
-    const length = this.#varint(end)
+    const length = this.#readVarint(end)
     if (typeof length === 'string') return length
-    if (length > end - this.#at) return endOfBytes
-    if (field?.message === undefined) return this.#jump(length, end)
-    return this.problemOf(field.message, this.#at + length, depth + 1)
+    if (length > end - this.#offset) return unexpectedEof
+    if (field?.message === undefined) return this.#skipBytes(length, end)
+    return this.validateMessage(field.message, this.#offset + length, depth + 1)
   }
 
   /** Nobody sends groups any more; a field that nobody knows may be one. */
   #skipGroup(end: number, depth: number): string | undefined {
     if (depth > depthMax) return 'proto: exceeded maximum recursion depth'
     for (;;) {
-      const tag = this.#tag(end)
+      const tag = this.#readTag(end)
       if (typeof tag === 'string') return tag
       if (tag % 8 === 4) return undefined
-      const problem = this.#skip(undefined, tag % 8, { end, depth: depth + 1 })
+      const problem = this.#skipField(undefined, tag % 8, { end, depth: depth + 1 })
       if (problem !== undefined) return problem
     }
   }
 
-  #jump(length: number, end: number): string | undefined {
-    if (length > end - this.#at) return endOfBytes
-    this.#at += length
+  #skipBytes(length: number, end: number): string | undefined {
+    if (length > end - this.#offset) return unexpectedEof
+    this.#offset += length
     return undefined
   }
 
   /** A field's number times eight, and its wire type; or what is wrong with it. */
-  #tag(end: number): number | string {
-    const tag = this.#varint(end)
+  #readTag(end: number): number | string {
+    const tag = this.#readVarint(end)
     if (typeof tag === 'string') return tag
     const number = Math.floor(tag / 8)
     if (number > 0 && number <= fieldNumberMax) return tag
@@ -159,44 +160,44 @@ class Reader {
   }
 
   /** Exact up to 2^53, and too large for any length above; or what is wrong with it. */
-  #varint(end: number): number | string {
-    const from = this.#at
+  #readVarint(end: number): number | string {
+    const from = this.#offset
     const to = varintEnd(this.#bytes, from, end)
-    if (to < 0) return end - from < varintBytesMax ? endOfBytes : 'proto: integer overflow'
-    this.#at = to
+    if (to < 0) return end - from < varintBytesMax ? unexpectedEof : 'proto: integer overflow'
+    this.#offset = to
     return readVarint(this.#bytes, from, to)
   }
 }
 
-function fieldProblem(field: Field | undefined, wireType: number): string | undefined {
+function findWireTypeError(field: FieldSchema | undefined, wireType: number): string | undefined {
   if (field === undefined || field.wireType === wireType) return undefined
   if (field.isPackable && wireType === 2) return undefined
   return `proto: wrong wireType = ${wireType} for field ${goName(field.name)}`
 }
 
-const known = new Map<string, Message>()
+const schemaCache = new Map<string, MessageSchema>()
 
-function messageOf(type: string): Message {
-  const found = known.get(type)
-  if (found !== undefined) return found
-  const fields: (Field | undefined)[] = []
-  known.set(type, fields) // before its fields: a transaction holds itself
-  const tags = numbers[type] ?? []
-  for (const [at, [name, text]] of Object.entries(messages[type] ?? {}).entries()) {
-    fields[tags[at] ?? 0] = fieldOf(name, text)
+function messageSchema(type: string): MessageSchema {
+  const cachedSchema = schemaCache.get(type)
+  if (cachedSchema !== undefined) return cachedSchema
+  const fields: (FieldSchema | undefined)[] = []
+  schemaCache.set(type, fields) // before its fields: a transaction holds itself
+  const fieldNumbers = numbers[type] ?? []
+  for (const [index, [name, declaredType]] of Object.entries(messages[type] ?? {}).entries()) {
+    fields[fieldNumbers[index] ?? 0] = fieldSchema(name, declaredType)
   }
   return fields
 }
 
-function fieldOf(name: string, text: string): Field {
-  const type = text.replace(/^repeated /, '')
-  const message = messages[type] === undefined ? undefined : messageOf(type)
+function fieldSchema(name: string, declaredType: string): FieldSchema {
+  const type = declaredType.replace(/^repeated /, '')
+  const message = messages[type] === undefined ? undefined : messageSchema(type)
   const isBytes = message !== undefined || type === 'bytes' || type === 'string'
-  const wireType = isBytes ? 2 : (fixedTypes[type] ?? 0)
-  return { name, wireType, isPackable: type !== text && !isBytes, message }
+  const wireType = isBytes ? 2 : (fixedWireTypes[type] ?? 0)
+  return { name, wireType, isPackable: type !== declaredType && !isBytes, message }
 }
 
-const fixedTypes: Readonly<Record<string, number>> = {
+const fixedWireTypes: Readonly<Record<string, number>> = {
   double: 1,
   fixed64: 1,
   sfixed64: 1,

@@ -7,9 +7,9 @@ import { lookup, reverse } from 'node:dns/promises'
 import { isIP } from 'node:net'
 import type { Files } from '../../platform/files.js'
 import type { TlsClient } from '../../protocol/grpc/server/server.js'
-import { pemText } from '../../protocol/grpc/tls/pem.js'
+import { normalizePem } from '../../protocol/grpc/tls/pem.js'
 import { ConfigError } from '../config.js'
-import { readFile } from './port-files.js'
+import { readConfiguredFile } from './port-files.js'
 
 export interface AdmissionRules {
   /** None: any. */
@@ -35,9 +35,9 @@ export type Admission =
 /** @throws ConfigError when the list of what was taken back cannot be read */
 export async function newAdmission(rules: AdmissionRules, files: Files): Promise<Admission> {
   const { commonNames, hostnames, crlFile, isAddressChecked } = rules
-  const isNarrow = commonNames.length > 0 || hostnames.length > 0 || crlFile !== undefined
-  if (!isNarrow && !isAddressChecked) return undefined
-  let revoked = await readRevoked(crlFile, files)
+  const isRestricted = commonNames.length > 0 || hostnames.length > 0 || crlFile !== undefined
+  if (!isRestricted && !isAddressChecked) return undefined
+  let revoked = await readRevokedSerials(crlFile, files)
   const problem = (certificate: X509Certificate): string | undefined =>
     revocationProblem(certificate, revoked) ?? nameProblem(certificate, rules)
   return {
@@ -45,7 +45,7 @@ export async function newAdmission(rules: AdmissionRules, files: Files): Promise
     async refusal({ certificate, address }) {
       if (certificate === undefined) return undefined // then none was asked for
       try {
-        revoked = await readRevoked(crlFile, files)
+        revoked = await readRevokedSerials(crlFile, files)
       } catch (error) {
         // Nobody knows now who is on it.
         return (error as Error).message
@@ -58,11 +58,14 @@ export async function newAdmission(rules: AdmissionRules, files: Files): Promise
   }
 }
 
-async function readRevoked(file: string | undefined, files: Files): Promise<ReadonlySet<string>> {
+async function readRevokedSerials(
+  file: string | undefined,
+  files: Files,
+): Promise<ReadonlySet<string>> {
   if (file === undefined) return new Set()
-  const content = await readFile(files, file)
+  const content = await readConfiguredFile(files, file)
   try {
-    return revokedSerials(content)
+    return parseRevokedSerials(content)
   } catch (error) {
     throw new ConfigError(`${file}: ${(error as Error).message}`, { cause: error })
   }
@@ -70,8 +73,13 @@ async function readRevoked(file: string | undefined, files: Files): Promise<Read
 
 /** Authorities between the root and the client may have been taken back as well. */
 function revocationProblem(certificate: X509Certificate, revoked: ReadonlySet<string>) {
-  for (let one: X509Certificate | undefined = certificate; one; one = one.issuerCertificate) {
-    if (revoked.has(one.serialNumber)) return `certificate serial ${one.serialNumber} revoked`
+  for (
+    let current: X509Certificate | undefined = certificate;
+    current;
+    current = current.issuerCertificate
+  ) {
+    if (revoked.has(current.serialNumber))
+      return `certificate serial ${current.serialNumber} revoked`
   }
   return undefined
 }
@@ -80,9 +88,13 @@ function nameProblem(
   certificate: X509Certificate,
   { commonNames, hostnames }: AdmissionRules,
 ): string | undefined {
-  const isCommonName = commonNames.length === 0 || commonNames.includes(commonName(certificate))
-  const isHost = hostnames.length === 0 || hostnames.some((host) => isFor(certificate, host))
-  return isCommonName && isHost ? undefined : 'client certificate authentication failed'
+  const isCommonNameAllowed =
+    commonNames.length === 0 || commonNames.includes(commonName(certificate))
+  const isHostAllowed =
+    hostnames.length === 0 || hostnames.some((host) => isValidForHost(certificate, host))
+  return isCommonNameAllowed && isHostAllowed
+    ? undefined
+    : 'client certificate authentication failed'
 }
 
 /** As Go has it: of several the last. */
@@ -92,45 +104,46 @@ function commonName(certificate: X509Certificate): string {
 }
 
 /** By its alternative names alone. */
-function isFor(certificate: X509Certificate, host: string): boolean {
+function isValidForHost(certificate: X509Certificate, host: string): boolean {
   if (isIP(host) !== 0) return certificate.checkIP(host) !== undefined
-  const found = certificate.checkHost(host, { subject: 'never', partialWildcards: false })
-  return found !== undefined
+  const matchedName = certificate.checkHost(host, { subject: 'never', partialWildcards: false })
+  return matchedName !== undefined
 }
 
 /** A name counts if it leads to the address, or the address to it. */
-async function addressProblem(certificate: X509Certificate, remote: string) {
+async function addressProblem(certificate: X509Certificate, remoteAddress: string) {
   const names = (certificate.subjectAltName ?? '').split(', ')
   const hosts = names.filter((name) => name.startsWith('DNS:')).map((name) => name.slice(4))
   const hasAddress = names.some((name) => name.startsWith('IP Address:'))
   // A port that listens on both families tells an old address in the form of the new one.
-  const address = remote.replace(/^::ffff:(?=[\d.]+$)/i, '')
+  const address = remoteAddress.replace(/^::ffff:(?=[\d.]+$)/i, '')
   if (address === '' || (hosts.length === 0 && !hasAddress)) return undefined
   if (hasAddress && certificate.checkIP(address) !== undefined) return undefined
   if (hosts.length === 0) return `x509: certificate is not valid for ${address}`
-  const isKnown = (await leadsBack(address, hosts)) || (await leadsThere(address, hosts))
-  return isKnown ? undefined : `tls: "${address}" does not match any of DNSNames [${hosts}]`
+  const isMatch =
+    (await matchesReverseLookup(address, hosts)) || (await matchesForwardLookup(address, hosts))
+  return isMatch ? undefined : `tls: "${address}" does not match any of DNSNames [${hosts}]`
 }
 
-async function leadsBack(address: string, hosts: readonly string[]): Promise<boolean> {
-  const found = await reverse(address).catch((): string[] => [])
-  return found.some((name) => {
-    const own = name.replace(/\.$/, '')
+async function matchesReverseLookup(address: string, hosts: readonly string[]): Promise<boolean> {
+  const names = await reverse(address).catch((): string[] => [])
+  return names.some((name) => {
+    const resolvedName = name.replace(/\.$/, '')
     return hosts.some((host) =>
-      host.startsWith('*.') ? own.endsWith(host.slice(1)) : own === host,
+      host.startsWith('*.') ? resolvedName.endsWith(host.slice(1)) : resolvedName === host,
     )
   })
 }
 
-async function leadsThere(address: string, hosts: readonly string[]): Promise<boolean> {
-  for (const host of hosts.filter((each) => !each.startsWith('*.'))) {
-    const found = await lookup(host, { all: true }).catch(() => [])
-    if (found.some((one) => one.address === address)) return true
+async function matchesForwardLookup(address: string, hosts: readonly string[]): Promise<boolean> {
+  for (const host of hosts.filter((name) => !name.startsWith('*.'))) {
+    const records = await lookup(host, { all: true }).catch(() => [])
+    if (records.some((record) => record.address === address)) return true
   }
   return false
 }
 
-interface Value {
+interface DerValue {
   readonly tag: number
   readonly contents: Buffer
 }
@@ -149,27 +162,29 @@ const tags = { integer: 0x02, utcTime: 0x17, generalizedTime: 0x18, sequence: 0x
  * As with etcd a number counts whoever issued the certificate, and the list does not expire.
  * Serial numbers as `X509Certificate` writes them. @throws Error when it is not such a list
  */
-function revokedSerials(file: Buffer): ReadonlySet<string> {
-  const [list] = values(derOf(file))
-  const [signed] = values(sequence(list))
-  const fields = values(sequence(signed))
+function parseRevokedSerials(file: Buffer): ReadonlySet<string> {
+  const [list] = parseDerValues(toDer(file))
+  const [signedPart] = parseDerValues(sequenceContents(list))
+  const fields = parseDerValues(sequenceContents(signedPart))
   // The issuer is a sequence, too, but stands before the time.
-  const time = fields.findIndex(({ tag }) => tag === tags.utcTime || tag === tags.generalizedTime)
-  if (time < 0) throw new Error('not a certificate revocation list')
-  const revoked = fields.slice(time).find(({ tag }) => tag === tags.sequence)
-  const entries = revoked === undefined ? [] : values(revoked.contents)
-  return new Set(entries.map((entry) => serialOf(values(sequence(entry))[0])))
+  const timeIndex = fields.findIndex(
+    ({ tag }) => tag === tags.utcTime || tag === tags.generalizedTime,
+  )
+  if (timeIndex < 0) throw new Error('not a certificate revocation list')
+  const revoked = fields.slice(timeIndex).find(({ tag }) => tag === tags.sequence)
+  const entries = revoked === undefined ? [] : parseDerValues(revoked.contents)
+  return new Set(entries.map((entry) => formatSerial(parseDerValues(sequenceContents(entry))[0])))
 }
 
-function derOf(file: Buffer): Buffer {
-  const text = pemText(file)
+function toDer(file: Buffer): Buffer {
+  const text = normalizePem(file)
   if (text === '') return file
   const [, body] = /^-----BEGIN X509 CRL-----\n([^-]*)/m.exec(text) ?? []
   if (body === undefined) throw new Error('not a certificate revocation list')
   return Buffer.from(body, 'base64')
 }
 
-function serialOf(value: Value | undefined): string {
+function formatSerial(value: DerValue | undefined): string {
   if (value?.tag !== tags.integer) throw new Error('a revoked certificate has no serial number')
   return value.contents
     .toString('hex')
@@ -177,23 +192,23 @@ function serialOf(value: Value | undefined): string {
     .replace(/^(00)+(?=.)/, '')
 }
 
-function sequence(value: Value | undefined): Buffer {
+function sequenceContents(value: DerValue | undefined): Buffer {
   if (value?.tag !== tags.sequence) throw new Error('not a certificate revocation list')
   return value.contents
 }
 
 /** The values that stand one after the other in `der`. */
-function values(der: Buffer): Value[] {
-  const found: Value[] = []
-  for (let at = 0; at < der.length; ) {
-    const [tag = 0, first = 0] = der.subarray(at, at + 2)
-    const lengthBytes = first < 0x80 ? 0 : first & 0x7f
-    const start = at + 2 + lengthBytes
+function parseDerValues(der: Buffer): DerValue[] {
+  const elements: DerValue[] = []
+  for (let offset = 0; offset < der.length; ) {
+    const [tag = 0, firstLengthByte = 0] = der.subarray(offset, offset + 2)
+    const lengthBytes = firstLengthByte < 0x80 ? 0 : firstLengthByte & 0x7f
+    const start = offset + 2 + lengthBytes
     if (lengthBytes > 4 || start > der.length) throw new Error('not a certificate revocation list')
-    const length = lengthBytes === 0 ? first : der.readUIntBE(at + 2, lengthBytes)
+    const length = lengthBytes === 0 ? firstLengthByte : der.readUIntBE(offset + 2, lengthBytes)
     if (start + length > der.length) throw new Error('the revocation list ends too early')
-    found.push({ tag, contents: der.subarray(start, start + length) })
-    at = start + length
+    elements.push({ tag, contents: der.subarray(start, start + length) })
+    offset = start + length
   }
-  return found
+  return elements
 }

@@ -5,7 +5,7 @@
 import { createPrivateKey, type X509Certificate } from 'node:crypto'
 import type { Files } from '../../platform/files.js'
 import type { Log } from '../../platform/log.js'
-import { certificatesOf, pemText } from '../../protocol/grpc/tls/pem.js'
+import { normalizePem, parseCertificates } from '../../protocol/grpc/tls/pem.js'
 import { ConfigError } from '../config.js'
 
 /** Names of files; undefined: there is none. */
@@ -18,100 +18,106 @@ export interface PortFileNames {
   clientKeyFile?: string | undefined
 }
 
-export interface Pair {
+export interface CertKeyPair {
   cert: string
   key: string
 }
 
-export interface PortMaterial extends Pair {
+export interface PortMaterial extends CertKeyPair {
   ca: string | undefined
-  client: Pair | undefined
+  client: CertKeyPair | undefined
 }
 
-interface FileParts {
+interface PortFilesDeps {
   files: Files
   log: Log
 }
 
 export class PortFiles {
   readonly #names: PortFileNames
-  readonly #parts: FileParts
+  readonly #deps: PortFilesDeps
   #contents: readonly Buffer[]
   /** As it was at the last look. */
   material: PortMaterial
   /** Of the looks that began, the last one whose result counts: reads may overtake each other. */
-  #counted = 0
-  #begun = 0
+  #lastAppliedReload = 0
+  #reloadCount = 0
   /** Why new files were not taken, told once. */
-  #problem = ''
+  #lastError = ''
 
   private constructor(
     names: PortFileNames,
-    parts: FileParts,
+    deps: PortFilesDeps,
     { contents, material }: { contents: readonly Buffer[]; material: PortMaterial },
   ) {
     this.#names = names
-    this.#parts = parts
+    this.#deps = deps
     this.#contents = contents
     this.material = material
   }
 
   /** @throws ConfigError naming the file that cannot be used */
-  static async open(names: PortFileNames, parts: FileParts): Promise<PortFiles> {
+  static async open(names: PortFileNames, deps: PortFilesDeps): Promise<PortFiles> {
     checkNames(names)
-    const contents = await readAll(names, parts.files)
-    return new PortFiles(names, parts, { contents, material: materialOf(names, contents) })
+    const contents = await readAll(names, deps.files)
+    return new PortFiles(names, deps, { contents, material: parseMaterial(names, contents) })
   }
 
   /** The same object as long as no file changed. Never rejects. */
-  async look(): Promise<PortMaterial> {
-    const turn = ++this.#begun
+  async reload(): Promise<PortMaterial> {
+    const reloadNumber = ++this.#reloadCount
     try {
-      const contents = await readAll(this.#names, this.#parts.files)
-      if (turn < this.#counted) return this.material
-      this.#counted = turn
-      if (contents.every((each, at) => this.#contents[at]?.equals(each))) return this.material
-      this.material = materialOf(this.#names, contents)
+      const contents = await readAll(this.#names, this.#deps.files)
+      if (reloadNumber < this.#lastAppliedReload) return this.material
+      this.#lastAppliedReload = reloadNumber
+      if (contents.every((content, index) => this.#contents[index]?.equals(content)))
+        return this.material
+      this.material = parseMaterial(this.#names, contents)
       this.#contents = contents
-      this.#problem = ''
-      this.#parts.log.info('took new certificate files', { 'cert-file': this.#names.certFile })
+      this.#lastError = ''
+      this.#deps.log.info('took new certificate files', { 'cert-file': this.#names.certFile })
     } catch (error) {
       const { message } = error as Error
-      if (message !== this.#problem) {
-        this.#parts.log.warn('cannot take new certificate files yet', { error: message })
+      if (message !== this.#lastError) {
+        this.#deps.log.warn('cannot take new certificate files yet', { error: message })
       }
-      this.#problem = message
+      this.#lastError = message
     }
     return this.material
   }
 }
 
-const listed = (names: PortFileNames): (string | undefined)[] => [
-  ...[names.certFile, names.keyFile, names.trustedCaFile],
-  ...[names.clientCertFile, names.clientKeyFile],
+const allPaths = (names: PortFileNames): (string | undefined)[] => [
+  names.certFile,
+  names.keyFile,
+  names.trustedCaFile,
+  names.clientCertFile,
+  names.clientKeyFile,
 ]
 
 /** @throws ConfigError with etcd's texts */
 function checkNames({ certFile, keyFile, clientCertFile, clientKeyFile }: PortFileNames): void {
   if (certFile === undefined || keyFile === undefined) {
-    const pair = `[key: ${keyFile ?? ''}, cert: ${certFile ?? ''}]`
-    throw new ConfigError(`KeyFile and CertFile must both be present${pair}`)
+    const pathsText = `[key: ${keyFile ?? ''}, cert: ${certFile ?? ''}]`
+    throw new ConfigError(`KeyFile and CertFile must both be present${pathsText}`)
   }
   if ((clientCertFile === undefined) !== (clientKeyFile === undefined)) {
-    const pair = `key: ${clientKeyFile ?? ''}, cert: ${clientCertFile ?? ''}]`
-    const what = 'ClientKeyFile and ClientCertFile must both be present or both absent'
-    throw new ConfigError(`${what}: ${pair}`)
+    const pathsText = `key: ${clientKeyFile ?? ''}, cert: ${clientCertFile ?? ''}]`
+    const message = 'ClientKeyFile and ClientCertFile must both be present or both absent'
+    throw new ConfigError(`${message}: ${pathsText}`)
   }
 }
 
 /** In the order of `listed`; empty for a file that was not named. */
 function readAll(names: PortFileNames, files: Files): Promise<Buffer[]> {
   return Promise.all(
-    listed(names).map((file) => (file === undefined ? Buffer.alloc(0) : readFile(files, file))),
+    allPaths(names).map((file) =>
+      file === undefined ? Buffer.alloc(0) : readConfiguredFile(files, file),
+    ),
   )
 }
 
-export async function readFile(files: Files, file: string): Promise<Buffer> {
+export async function readConfiguredFile(files: Files, file: string): Promise<Buffer> {
   try {
     return await files.readFile(file)
   } catch (error) {
@@ -119,11 +125,11 @@ export async function readFile(files: Files, file: string): Promise<Buffer> {
   }
 }
 
-function materialOf(names: PortFileNames, contents: readonly Buffer[]): PortMaterial {
-  const [cert = '', key = '', ca = '', clientCert = '', clientKey = ''] = contents.map(pemText)
+function parseMaterial(names: PortFileNames, contents: readonly Buffer[]): PortMaterial {
+  const [cert = '', key = '', ca = '', clientCert = '', clientKey = ''] = contents.map(normalizePem)
   const { certFile = '', keyFile = '', trustedCaFile, clientCertFile, clientKeyFile = '' } = names
   checkPair({ cert, key }, { certFile, keyFile })
-  if (trustedCaFile !== undefined) firstOf(ca, trustedCaFile)
+  if (trustedCaFile !== undefined) firstCertificate(ca, trustedCaFile)
   if (clientCertFile === undefined) return { cert, key, ca: ca || undefined, client: undefined }
   const client = { cert: clientCert, key: clientKey }
   checkPair(client, { certFile: clientCertFile, keyFile: clientKeyFile })
@@ -131,32 +137,32 @@ function materialOf(names: PortFileNames, contents: readonly Buffer[]): PortMate
 }
 
 /** For a port whose certificate is not from a file. @throws ConfigError */
-export async function readAuthority(file: string, files: Files): Promise<string> {
-  const ca = pemText(await readFile(files, file))
-  firstOf(ca, file)
+export async function readTrustedCa(file: string, files: Files): Promise<string> {
+  const ca = normalizePem(await readConfiguredFile(files, file))
+  firstCertificate(ca, file)
   return ca
 }
 
 function checkPair(
-  { cert, key }: Pair,
+  { cert, key }: CertKeyPair,
   { certFile, keyFile }: { certFile: string; keyFile: string },
 ): void {
-  const certificate = firstOf(cert, certFile)
-  let isPair: boolean
+  const certificate = firstCertificate(cert, certFile)
+  let keyMatches: boolean
   try {
-    isPair = certificate.checkPrivateKey(createPrivateKey(key))
+    keyMatches = certificate.checkPrivateKey(createPrivateKey(key))
   } catch (error) {
     throw new ConfigError(`${keyFile}: not a private key in PEM form`, { cause: error })
   }
-  if (!isPair) throw new ConfigError(`${keyFile} is not the private key of ${certFile}`)
+  if (!keyMatches) throw new ConfigError(`${keyFile} is not the private key of ${certFile}`)
 }
 
 /** The first of the file's certificates, all of which have to be well-formed. */
-function firstOf(pem: string, file: string): X509Certificate {
+function firstCertificate(pem: string, file: string): X509Certificate {
   const message = `${file}: not a certificate in PEM form`
   let first: X509Certificate | undefined
   try {
-    first = certificatesOf(pem)[0]
+    first = parseCertificates(pem)[0]
   } catch (error) {
     throw new ConfigError(message, { cause: error })
   }

@@ -10,17 +10,17 @@ import { ConfigError, type ServerConfig } from '../config.js'
 import type { PeerTls } from '../peer/peer-url.js'
 import type { Platform } from '../platform.js'
 import { type Admission, type AdmissionRules, newAdmission } from './admission.js'
-import { type PortFileNames, PortFiles, type PortMaterial, readAuthority } from './port-files.js'
-import { ownPair } from './self-signed.js'
+import { type PortFileNames, PortFiles, type PortMaterial, readTrustedCa } from './port-files.js'
+import { loadOrCreateSelfSigned } from './self-signed.js'
 
 interface PortSettings {
   port: 'client' | 'peer'
   names: PortFileNames
   rules: AdmissionRules
   /** Whoever comes must show a certificate. */
-  isCertAuth: boolean
+  requiresClientCert: boolean
   /** URLs to make a certificate for when there is none; undefined: none is made. */
-  ownFor: readonly string[] | undefined
+  autoTlsUrls: readonly string[] | undefined
 }
 
 export interface PortTls {
@@ -35,75 +35,81 @@ async function portTls(
   platform: Platform,
   settings: PortSettings,
 ): Promise<PortTls | undefined> {
-  const { port, names, rules, ownFor } = settings
+  const { port, names, rules, autoTlsUrls } = settings
   checkRules(settings)
   const protocol = tlsProtocol(config)
   const admission = await newAdmission(rules, platform.files)
-  const served = ({ cert, key, ca }: PortMaterial): ServerTls => ({
-    ...{ cert, key, protocol },
+  const toServerTls = ({ cert, key, ca }: PortMaterial): ServerTls => ({
+    cert,
+    key,
+    protocol,
     // As in etcd: whoever names an authority wants clients to be vouched for by it.
     ...(ca === undefined ? {} : { ca, requireClientCert: true }),
     ...(admission && { refusal: admission.refusal }),
   })
   if (hasFiles(names)) {
-    if (ownFor !== undefined) platform.log.warn('the certificate files that were given are used')
-    return fromFiles(await PortFiles.open(names, platform), served, admission)
+    if (autoTlsUrls !== undefined)
+      platform.log.warn('the certificate files that were given are used')
+    return tlsFromFiles(await PortFiles.open(names, platform), toServerTls, admission)
   }
-  if (ownFor === undefined) return undefined
-  const pair = await ownPair(config, platform, { folder: port, urls: ownFor })
+  if (autoTlsUrls === undefined) return undefined
+  const pair = await loadOrCreateSelfSigned(config, platform, { folder: port, urls: autoTlsUrls })
   const { trustedCaFile } = names
-  const ca = trustedCaFile && (await readAuthority(trustedCaFile, platform.files))
-  const listen = served({ ...pair, ca, client: undefined })
+  const ca = trustedCaFile && (await readTrustedCa(trustedCaFile, platform.files))
+  const listen = toServerTls({ ...pair, ca, client: undefined })
   // Nobody vouches for the certificate of another member that makes its own.
   return { listen, dial: () => ({ ...pair, insecureSkipVerify: true }) }
 }
 
-function fromFiles(
+function tlsFromFiles(
   files: PortFiles,
-  served: (material: PortMaterial) => ServerTls,
+  toServerTls: (material: PortMaterial) => ServerTls,
   admission: Admission,
 ): PortTls {
-  let of = files.material
-  let now = served(of)
+  let currentMaterial = files.material
+  let currentTls = toServerTls(currentMaterial)
   const latest = async () => {
-    const material = await files.look()
-    if (material !== of) {
-      of = material
-      now = served(material)
+    const material = await files.reload()
+    if (material !== currentMaterial) {
+      currentMaterial = material
+      currentTls = toServerTls(material)
     }
-    return now
+    return currentTls
   }
   const dial = (): PeerTls => {
     // Dialling does not wait: it goes by the last look, and the next attempt by this one.
-    void files.look()
+    void files.reload()
     const { client, ca, ...pair } = files.material
     const problem = admission?.problem
     return { ...(client ?? pair), ...(ca && { ca }), ...(problem && { problem }) }
   }
-  return { listen: { ...now, latest }, dial }
+  return { listen: { ...currentTls, latest }, dial }
 }
 
 const hasFiles = ({ certFile, keyFile }: PortFileNames): boolean =>
   certFile !== undefined || keyFile !== undefined
 
 /** @throws ConfigError with etcd's texts where it has one */
-function checkRules({ port, names, rules, isCertAuth, ownFor }: PortSettings): void {
+function checkRules({ port, names, rules, requiresClientCert, autoTlsUrls }: PortSettings): void {
   const { commonNames, hostnames, crlFile } = rules
-  const before = port === 'peer' ? 'peer-' : ''
-  const narrow = [
+  const flagPrefix = port === 'peer' ? 'peer-' : ''
+  const restrictingFlags = [
     ...(commonNames.length > 0 ? [`--${port}-cert-allowed-cn`] : []),
     ...(hostnames.length > 0 ? [`--${port}-cert-allowed-hostname`] : []),
     ...(crlFile === undefined ? [] : [`--${port}-crl-file`]),
   ]
-  const isTls = hasFiles(names) || ownFor !== undefined
-  const guard = narrow[0] ?? (isCertAuth && isTls ? `--${before}client-cert-auth` : undefined)
-  if (guard !== undefined && !isTls) throw new ConfigError(`${guard} needs --${before}cert-file`)
-  if (guard !== undefined && names.trustedCaFile === undefined) {
-    throw new ConfigError(`${guard} needs --${before}trusted-ca-file`)
+  const isTls = hasFiles(names) || autoTlsUrls !== undefined
+  const restrictingFlag =
+    restrictingFlags[0] ??
+    (requiresClientCert && isTls ? `--${flagPrefix}client-cert-auth` : undefined)
+  if (restrictingFlag !== undefined && !isTls)
+    throw new ConfigError(`${restrictingFlag} needs --${flagPrefix}cert-file`)
+  if (restrictingFlag !== undefined && names.trustedCaFile === undefined) {
+    throw new ConfigError(`${restrictingFlag} needs --${flagPrefix}trusted-ca-file`)
   }
   if (commonNames.length > 0 && hostnames.length > 0) {
-    const given = `(cns=${JSON.stringify(commonNames)}, hostnames=${JSON.stringify(hostnames)})`
-    throw new ConfigError(`AllowedCNs and AllowedHostnames are mutually exclusive ${given}`)
+    const details = `(cns=${JSON.stringify(commonNames)}, hostnames=${JSON.stringify(hostnames)})`
+    throw new ConfigError(`AllowedCNs and AllowedHostnames are mutually exclusive ${details}`)
   }
 }
 
@@ -122,8 +128,8 @@ export async function clientTls(
       crlFile: config.clientCrlFile,
       isAddressChecked: false,
     },
-    isCertAuth: config.clientCertAuth,
-    ownFor: autoTls ? [...config.listenClientUrls, ...config.listenClientHttpUrls] : undefined,
+    requiresClientCert: config.clientCertAuth,
+    autoTlsUrls: autoTls ? [...config.listenClientUrls, ...config.listenClientHttpUrls] : undefined,
   })
   return tls?.listen
 }
@@ -137,10 +143,10 @@ export async function peerTls(
   config: ServerConfig,
   platform: Platform,
 ): Promise<PortTls | undefined> {
-  const { peerCertAllowedCn: names, peerAutoTls, peerTrustedCaFile } = config
+  const { peerCertAllowedCn: allowedCommonNames, peerAutoTls, peerTrustedCaFile } = config
   const { peerCertFile: certFile, peerKeyFile: keyFile } = config
-  const isOwn = peerAutoTls && certFile === undefined && keyFile === undefined
-  if (isOwn && peerTrustedCaFile !== undefined) {
+  const isSelfSigned = peerAutoTls && certFile === undefined && keyFile === undefined
+  if (isSelfSigned && peerTrustedCaFile !== undefined) {
     throw new ConfigError(
       '--peer-trusted-ca-file needs --peer-cert-file: no authority vouches for --peer-auto-tls',
     )
@@ -148,25 +154,31 @@ export async function peerTls(
   return portTls(config, platform, {
     port: 'peer',
     names: {
-      ...{ certFile, keyFile, trustedCaFile: peerTrustedCaFile },
-      ...{ clientCertFile: config.peerClientCertFile, clientKeyFile: config.peerClientKeyFile },
+      certFile,
+      keyFile,
+      trustedCaFile: peerTrustedCaFile,
+      clientCertFile: config.peerClientCertFile,
+      clientKeyFile: config.peerClientKeyFile,
     },
     rules: {
-      commonNames: typeof names === 'string' ? elements(names) : names,
+      commonNames:
+        typeof allowedCommonNames === 'string'
+          ? splitCommaList(allowedCommonNames)
+          : allowedCommonNames,
       hostnames: config.peerCertAllowedHostname,
       crlFile: config.peerCrlFile,
       isAddressChecked: !config.peerSkipClientSanVerification,
     },
-    isCertAuth: config.peerClientCertAuth,
-    ownFor: peerAutoTls ? config.listenPeerUrls : undefined,
+    requiresClientCert: config.peerClientCertAuth,
+    autoTlsUrls: peerAutoTls ? config.listenPeerUrls : undefined,
   })
 }
 
-const elements = (text: string): string[] =>
+const splitCommaList = (text: string): string[] =>
   text
     .split(',')
-    .map((each) => each.trim())
-    .filter((each) => each !== '')
+    .map((item) => item.trim())
+    .filter((item) => item !== '')
 
 type TlsSettings = Pick<ServerConfig, 'cipherSuites' | 'tlsMinVersion' | 'tlsMaxVersion'>
 
@@ -188,19 +200,19 @@ function tlsProtocol(settings: TlsSettings): TlsProtocol {
   return {
     minVersion: versions[min],
     ...(max === undefined ? {} : { maxVersion: versions[max] }),
-    ...(cipherSuites.length === 0 ? {} : { ciphers: ciphers(cipherSuites) }),
+    ...(cipherSuites.length === 0 ? {} : { ciphers: cipherList(cipherSuites) }),
   }
 }
 
-const suitesOfTls13 = [
+const tls13Suites = [
   'TLS_AES_128_GCM_SHA256',
   'TLS_AES_256_GCM_SHA384',
   'TLS_CHACHA20_POLY1305_SHA256',
 ]
 
-function ciphers(suites: readonly string[]): string {
-  const chosen = suites.filter((suite) => !suitesOfTls13.includes(suite)).map(nameInOpenSsl)
-  return [...suitesOfTls13, ...chosen].join(':')
+function cipherList(suites: readonly string[]): string {
+  const configuredSuites = suites.filter((suite) => !tls13Suites.includes(suite)).map(toOpenSslName)
+  return [...tls13Suites, ...configuredSuites].join(':')
 }
 
 /**
@@ -209,14 +221,14 @@ function ciphers(suites: readonly string[]): string {
  *     TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256    ECDHE-RSA-AES128-GCM-SHA256
  *     TLS_RSA_WITH_AES_256_CBC_SHA             AES256-SHA
  */
-function nameInOpenSsl(suite: string): string {
-  const [, exchange, cipher] = /^TLS_((?:ECDHE_)?(?:RSA|ECDSA))_WITH_(\w+)$/.exec(suite) ?? []
-  const name = `${exchange === 'RSA' ? '' : `${exchange}-`}${cipher}`
+function toOpenSslName(suite: string): string {
+  const [, keyExchange, cipher] = /^TLS_((?:ECDHE_)?(?:RSA|ECDSA))_WITH_(\w+)$/.exec(suite) ?? []
+  const name = `${keyExchange === 'RSA' ? '' : `${keyExchange}-`}${cipher}`
     .replace('POLY1305_SHA256', 'POLY1305')
     .replace(/AES_(128|256)/, 'AES$1')
     .replace('_CBC', '')
     .replaceAll('_', '-')
-  if (exchange === undefined || !getCiphers().includes(name.toLowerCase())) {
+  if (keyExchange === undefined || !getCiphers().includes(name.toLowerCase())) {
     throw new ConfigError(`unexpected TLS cipher suite "${suite}"`)
   }
   return name

@@ -8,7 +8,7 @@ export class Alarms {
 
   restore(alarms: Iterable<AlarmRecord>): void {
     this.#active.clear()
-    for (const alarm of alarms) this.#active.set(name(alarm), alarm)
+    for (const alarm of alarms) this.#active.set(mapKey(alarm), alarm)
   }
 
   isActive(type: AlarmType): boolean {
@@ -26,16 +26,16 @@ export class Alarms {
   /** An alarm of type NONE is nothing to raise. */
   activate(alarm: AlarmRecord): AlarmRecord[] {
     if (alarm.alarm === AlarmType.NONE) return []
-    this.#active.set(name(alarm), alarm)
+    this.#active.set(mapKey(alarm), alarm)
     return [alarm]
   }
 
   /** Member and type must fit exactly; what was not raised is no error. */
   deactivate(alarm: AlarmRecord): AlarmRecord[] {
-    return this.#active.delete(name(alarm)) ? [alarm] : []
+    return this.#active.delete(mapKey(alarm)) ? [alarm] : []
   }
 }
 
-function name({ memberId, alarm }: AlarmRecord): string {
+function mapKey({ memberId, alarm }: AlarmRecord): string {
   return `${memberId} ${alarm}`
 }

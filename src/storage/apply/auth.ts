@@ -6,14 +6,14 @@ import type { InternalRaftRequest } from '../../protocol/etcd/gen/raft_internal.
 import type { AuthStore } from '../auth/store.js'
 import type { Identity, Login } from '../auth/token.js'
 
-export type AuthOutcome =
+export type AuthResult =
   | { kind: 'done' }
   | { kind: 'names'; names: readonly string[] }
   | { kind: 'permissions'; permissions: readonly Permission[] }
   | { kind: 'login'; login: Login }
 
-interface AppliedBy {
-  who: Identity | undefined
+interface ApplyContext {
+  identity: Identity | undefined
   /** Of the entry in the log. */
   index: number
 }
@@ -35,75 +35,78 @@ const adminRequests = [
   'auth_role_list',
 ] as const satisfies readonly (keyof InternalRaftRequest)[]
 
-const done = { kind: 'done' } as const
+const doneResult = { kind: 'done' } as const
 
 /** Undefined: the request is about something else. @throws EtcdError; nothing has changed then */
 export function applyAuth(
   auth: AuthStore,
   request: InternalRaftRequest,
-  { who, index }: AppliedBy,
-): AuthOutcome | undefined {
-  if (adminRequests.some((name) => request[name] !== undefined)) auth.checkRoot(who)
+  { identity, index }: ApplyContext,
+): AuthResult | undefined {
+  if (adminRequests.some((name) => request[name] !== undefined)) auth.checkRoot(identity)
   if (request.authenticate) {
-    const { name: user, simple_token: letters } = request.authenticate
-    return { kind: 'login', login: auth.logIn({ user, letters, index }) }
+    const { name: user, simple_token: tokenPrefix } = request.authenticate
+    return { kind: 'login', login: auth.logIn({ user, tokenPrefix, index }) }
   }
-  if (request.auth_status) return done // of etcd members only: asked there, answered there
-  if (request.auth_user_get || request.auth_role_get) return answer(auth, request, who)
+  if (request.auth_status) return doneResult // of etcd members only: asked there, answered there
+  if (request.auth_user_get || request.auth_role_get) return getUserOrRole(auth, request, identity)
   if (request.auth_user_list) return { kind: 'names', names: auth.userNames() }
   if (request.auth_role_list) return { kind: 'names', names: auth.roleNames() }
-  const change = switchChange(auth, request) ?? userChange(auth, request)
-  const apply = change ?? roleChange(auth, request)
+  const mutation = enablementMutation(auth, request) ?? userMutation(auth, request)
+  const apply = mutation ?? roleMutation(auth, request)
   if (apply === undefined) return undefined
   apply()
-  return done
+  return doneResult
 }
 
 /** Users may ask about themselves and about the roles they have. */
-function answer(
+function getUserOrRole(
   auth: AuthStore,
   { auth_user_get: user, auth_role_get: role }: InternalRaftRequest,
-  who: Identity | undefined,
-): AuthOutcome {
-  const name = who?.user ?? ''
+  identity: Identity | undefined,
+): AuthResult {
+  const callerName = identity?.user ?? ''
   if (user) {
-    if (user.name !== name) auth.checkRoot(who)
-    return { kind: 'names', names: auth.existingUser(user.name).roles }
+    if (user.name !== callerName) auth.checkRoot(identity)
+    return { kind: 'names', names: auth.requireUser(user.name).roles }
   }
-  const asked = role?.role ?? ''
-  if (!auth.hasRole(name, asked)) auth.checkRoot(who)
-  return { kind: 'permissions', permissions: auth.permissions(asked) }
+  const roleName = role?.role ?? ''
+  if (!auth.hasRole(callerName, roleName)) auth.checkRoot(identity)
+  return { kind: 'permissions', permissions: auth.permissions(roleName) }
 }
 
-type Change = (() => void) | undefined
+type AuthMutation = (() => void) | undefined
 
-function switchChange(auth: AuthStore, { auth_enable, auth_disable }: InternalRaftRequest): Change {
+function enablementMutation(
+  auth: AuthStore,
+  { auth_enable, auth_disable }: InternalRaftRequest,
+): AuthMutation {
   if (auth_enable) return () => auth.enable()
   if (auth_disable) return () => auth.disable()
   return undefined
 }
 
-function userChange(auth: AuthStore, request: InternalRaftRequest): Change {
+function userMutation(auth: AuthStore, request: InternalRaftRequest): AuthMutation {
   const { auth_user_add: add, auth_user_delete, auth_user_change_password: change } = request
   const { auth_user_grant_role: grant, auth_user_revoke_role: revoke } = request
   if (add) {
     const noPassword = add.options?.no_password ?? false
-    const password = noPassword ? Buffer.alloc(0) : storedPassword(auth, add)
+    const password = noPassword ? Buffer.alloc(0) : passwordHashToStore(auth, add)
     return () => auth.addUser({ name: add.name, password, noPassword })
   }
   if (auth_user_delete) return () => auth.deleteUser(auth_user_delete.name)
-  if (change) return () => auth.changePassword(change.name, storedPassword(auth, change))
+  if (change) return () => auth.changePassword(change.name, passwordHashToStore(auth, change))
   if (grant) return () => auth.grantRole(grant.user, grant.role)
   if (revoke) return () => auth.revokeRole(revoke.name, revoke.role)
   return undefined
 }
 
-function roleChange(auth: AuthStore, request: InternalRaftRequest): Change {
+function roleMutation(auth: AuthStore, request: InternalRaftRequest): AuthMutation {
   const { auth_role_add, auth_role_delete } = request
   const { auth_role_grant_permission: grant, auth_role_revoke_permission: revoke } = request
   if (auth_role_add) return () => auth.addRole(auth_role_add.name)
   if (auth_role_delete) return () => auth.deleteRole(auth_role_delete.role)
-  if (grant) return () => auth.grantPermission(grant.name, grant.perm && ownBytes(grant.perm))
+  if (grant) return () => auth.grantPermission(grant.name, grant.perm && copyPermission(grant.perm))
   if (revoke) {
     const keys = { key: revoke.key, end: revoke.range_end }
     return () => auth.revokePermission(revoke.role, keys)
@@ -112,15 +115,15 @@ function roleChange(auth: AuthStore, request: InternalRaftRequest): Change {
 }
 
 /** A permission outlives the entry that its bytes stand in. */
-function ownBytes({ permType, key, range_end }: Permission): Permission {
+function copyPermission({ permType, key, range_end }: Permission): Permission {
   return { permType, key: Buffer.from(key), range_end: Buffer.from(range_end) }
 }
 
 /** An etcd before 3.5 logs the password itself; each of its members makes its own hash of it. */
-function storedPassword(
+function passwordHashToStore(
   { passwords }: AuthStore,
   { password, hashedPassword }: { password: string; hashedPassword: string },
 ): Buffer {
-  if (password !== '' && hashedPassword === '') return Buffer.from(passwords.hashNow(password))
+  if (password !== '' && hashedPassword === '') return Buffer.from(passwords.hashSync(password))
   return Buffer.from(hashedPassword, 'base64')
 }

@@ -14,79 +14,87 @@ import type { AuthStore } from '../auth/store.js'
 import type { Identity } from '../auth/token.js'
 import type { Lessor } from '../lease/lessor.js'
 
-interface PermissionParts {
+interface PermissionDeps {
   auth: AuthStore
   lessor: Lessor
 }
 
 /** A request as clients write it; an end of no bytes is a single key. */
-interface Keys {
+interface RequestKeyRange {
   key: Buffer
   range_end: Buffer
 }
 
-const singleKey = Buffer.alloc(0)
+const singleKeyEnd = Buffer.alloc(0)
 
 /** For requests that come out of the log. @throws EtcdError */
-export function checkLogged(
-  parts: PermissionParts,
+export function checkRequestPermissions(
+  deps: PermissionDeps,
   request: InternalRaftRequest,
-  who: Identity | undefined,
+  identity: Identity | undefined,
 ): void {
-  if (!parts.auth.isEnabled) return
-  if (request.put) checkPut(parts, request.put, who)
-  if (request.delete_range) checkDelete(parts, request.delete_range, who)
-  if (request.txn) checkTxn(parts, request.txn, who)
-  if (request.lease_revoke) checkLease(parts, BigInt(request.lease_revoke.ID), 'write', who)
+  if (!deps.auth.isEnabled) return
+  if (request.put) checkPut(deps, request.put, identity)
+  if (request.delete_range) checkDelete(deps, request.delete_range, identity)
+  if (request.txn) checkTxn(deps, request.txn, identity)
+  if (request.lease_revoke) checkLease(deps, BigInt(request.lease_revoke.ID), 'write', identity)
 }
 
 /** @throws EtcdError */
-export function checkRead({ auth }: PermissionParts, keys: Keys, who: Identity | undefined): void {
-  auth.check(who, 'read', { key: keys.key, end: keys.range_end })
+export function checkRead(
+  { auth }: PermissionDeps,
+  range: RequestKeyRange,
+  identity: Identity | undefined,
+): void {
+  auth.checkAccess(identity, 'read', { key: range.key, end: range.range_end })
 }
 
 /** @throws EtcdError */
-export function checkTxn(parts: PermissionParts, request: TxnRequest, who: Identity | undefined) {
-  if (!parts.auth.isEnabled) return
-  for (const compare of request.compare) checkRead(parts, compare, who)
-  for (const op of request.success) checkOperation(parts, op, who)
-  for (const op of request.failure) checkOperation(parts, op, who)
+export function checkTxn(
+  deps: PermissionDeps,
+  request: TxnRequest,
+  identity: Identity | undefined,
+) {
+  if (!deps.auth.isEnabled) return
+  for (const compare of request.compare) checkRead(deps, compare, identity)
+  for (const op of request.success) checkOperation(deps, op, identity)
+  for (const op of request.failure) checkOperation(deps, op, identity)
 }
 
 /** Every key of the lease; whoever has the role root may do as they like. @throws EtcdError */
 export function checkLease(
-  { auth, lessor }: PermissionParts,
+  { auth, lessor }: PermissionDeps,
   id: bigint,
   access: 'read' | 'write',
-  who: Identity | undefined,
+  identity: Identity | undefined,
 ): void {
-  if (auth.isRoot(who)) return
+  if (auth.isRoot(identity)) return
   for (const key of lessor.timeToLive(id)?.keys ?? []) {
-    auth.check(who, access, { key, end: singleKey })
+    auth.checkAccess(identity, access, { key, end: singleKeyEnd })
   }
 }
 
-function checkOperation(parts: PermissionParts, op: RequestOp, who: Identity | undefined): void {
-  if (op.request_range) checkRead(parts, op.request_range, who)
-  if (op.request_put) checkPut(parts, op.request_put, who)
-  if (op.request_delete_range) checkDelete(parts, op.request_delete_range, who)
-  if (op.request_txn) checkTxn(parts, op.request_txn, who)
+function checkOperation(deps: PermissionDeps, op: RequestOp, identity: Identity | undefined): void {
+  if (op.request_range) checkRead(deps, op.request_range, identity)
+  if (op.request_put) checkPut(deps, op.request_put, identity)
+  if (op.request_delete_range) checkDelete(deps, op.request_delete_range, identity)
+  if (op.request_txn) checkTxn(deps, op.request_txn, identity)
 }
 
 /** Who cannot revoke a lease must not tie keys of others to it. */
-function checkPut(parts: PermissionParts, request: PutRequest, who: Identity | undefined): void {
-  const keys = { key: request.key, end: singleKey }
-  parts.auth.check(who, 'write', keys)
-  if (request.lease !== '0') checkLease(parts, BigInt(request.lease), 'write', who)
-  if (request.prev_kv) parts.auth.check(who, 'read', keys)
+function checkPut(deps: PermissionDeps, request: PutRequest, identity: Identity | undefined): void {
+  const range = { key: request.key, end: singleKeyEnd }
+  deps.auth.checkAccess(identity, 'write', range)
+  if (request.lease !== '0') checkLease(deps, BigInt(request.lease), 'write', identity)
+  if (request.prev_kv) deps.auth.checkAccess(identity, 'read', range)
 }
 
 function checkDelete(
-  { auth }: PermissionParts,
+  { auth }: PermissionDeps,
   request: DeleteRangeRequest,
-  who: Identity | undefined,
+  identity: Identity | undefined,
 ): void {
-  const keys = { key: request.key, end: request.range_end }
-  auth.check(who, 'write', keys)
-  if (request.prev_kv) auth.check(who, 'read', keys)
+  const range = { key: request.key, end: request.range_end }
+  auth.checkAccess(identity, 'write', range)
+  if (request.prev_kv) auth.checkAccess(identity, 'read', range)
 }

@@ -6,17 +6,21 @@ import {
   RangeRequest_SortTarget as Target,
 } from '../../protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
-import type { Stored } from '../mvcc/key-index.js'
-import type { RangeAt } from '../mvcc/range.js'
-import { fetchLimit, selected } from '../mvcc/range-order.js'
+import type { StoredRecord } from '../mvcc/key-index.js'
+import type { RangeReadOptions } from '../mvcc/range.js'
+import { fetchLimit, filterSortAndLimit } from '../mvcc/range-order.js'
 
 /** What a range reads from: the store, or a write transaction that sees its own writes. */
-export interface Reader {
-  range(key: Buffer, end: Buffer | undefined, at: RangeAt): { items: Stored[]; count: number }
+export interface RangeReader {
+  range(
+    key: Buffer,
+    end: Buffer | undefined,
+    options: RangeReadOptions,
+  ): { items: StoredRecord[]; count: number }
 }
 
 export interface RangeResult {
-  items: Stored[]
+  items: StoredRecord[]
   /** Matching pairs were cut off by the limit. */
   more: boolean
   /** Pairs in the interval at that revision, whatever limit and filters say. */
@@ -37,18 +41,18 @@ export function checkRange(request: RangeRequest): void {
 }
 
 /** @throws EtcdError compacted, futureRevision */
-export function executeRange(reader: Reader, request: RangeRequest): RangeResult {
-  const { items, count } = reader.range(request.key, rangeEnd(request.range_end), {
+export function executeRange(reader: RangeReader, request: RangeRequest): RangeResult {
+  const { items, count } = reader.range(request.key, normalizeRangeEnd(request.range_end), {
     revision: Number(request.revision),
     limit: fetchLimit(request),
     countOnly: request.count_only,
   })
   if (request.count_only) return { items: [], more: false, count }
-  const { items: kept, more } = selected(items, request)
-  return { items: kept, more, count }
+  const { items: resultItems, more } = filterSortAndLimit(items, request)
+  return { items: resultItems, more, count }
 }
 
 /** An absent and an empty end are the same: a single key. */
-export function rangeEnd(end: Buffer): Buffer | undefined {
+export function normalizeRangeEnd(end: Buffer): Buffer | undefined {
   return end.length === 0 ? undefined : end
 }

@@ -11,28 +11,28 @@ import type { Identity } from '../auth/token.js'
 import type { WriteTxn } from '../mvcc/store.js'
 import type { AlarmRecord } from '../schema.js'
 import type { Alarms } from './alarm.js'
-import { type AuthOutcome, applyAuth } from './auth.js'
-import { checkLogged } from './permission.js'
+import { type AuthResult, applyAuth } from './auth.js'
+import { checkRequestPermissions } from './permission.js'
 import type { AppliedState } from './state.js'
 import {
   checkPath,
   checkPut,
   choosePath,
-  deleteOp,
+  executeDeleteOp,
   executePath,
+  executePutOp,
   type OpResult,
-  putOp,
   type TxnResult,
 } from './txn.js'
 
 /** `revision`: of the store, afterwards. */
-export type Applied =
+export type ApplyResult =
   | { kind: 'operation'; revision: number; result: OpResult }
   | { kind: 'txn'; revision: number; result: TxnResult }
   | { kind: 'compaction'; revision: number }
   | { kind: 'leaseGrant'; revision: number; id: bigint; ttlSeconds: number }
   | { kind: 'alarm'; revision: number; alarms: AlarmRecord[] }
-  | (AuthOutcome & { revision: number })
+  | (AuthResult & { revision: number })
 
 /**
  * Undefined: it is about something else. `index` is that of the entry. As in etcd, alarms refuse
@@ -43,84 +43,93 @@ export function applyRequest(
   state: AppliedState,
   request: InternalRaftRequest,
   index: number,
-): Applied | undefined {
-  const who = proposerOf(request)
+): ApplyResult | undefined {
+  const identity = proposerIdentity(request)
   checkAlarms(state.alarms, request)
-  checkLogged(state, request, who)
+  checkRequestPermissions(state, request, identity)
   const { put, delete_range, txn, compaction } = request
   if (put) return applyPut(state, put)
-  if (delete_range) return write(state, (open) => deleteOp(open, delete_range))
+  if (delete_range) return applyWrite(state, (writeTxn) => executeDeleteOp(writeTxn, delete_range))
   if (txn) return applyTxn(state, txn)
   if (compaction) {
     state.store.compact(Number(compaction.revision))
     return { kind: 'compaction', revision: state.store.revision }
   }
-  if (request.lease_grant) return grant(state, request.lease_grant)
+  if (request.lease_grant) return applyLeaseGrant(state, request.lease_grant)
   if (request.lease_revoke) {
     // All keys of the lease go in one transaction, in key order: one revision.
     state.lessor.revoke(BigInt(request.lease_revoke.ID))
-    return done(state)
+    return doneResult(state)
   }
   if (request.alarm) return applyAlarm(state, request.alarm)
-  if (request.lease_checkpoint) return checkpointLeases(state, request.lease_checkpoint)
-  const outcome = applyAuth(state.auth, request, { who, index })
-  return outcome && { ...outcome, revision: state.store.revision }
+  if (request.lease_checkpoint) return applyLeaseCheckpoints(state, request.lease_checkpoint)
+  const authResult = applyAuth(state.auth, request, { identity, index })
+  return authResult && { ...authResult, revision: state.store.revision }
 }
 
-const done = ({ store }: AppliedState): Applied => ({ kind: 'done', revision: store.revision })
+const doneResult = ({ store }: AppliedState): ApplyResult => ({
+  kind: 'done',
+  revision: store.revision,
+})
 
-function applyPut(state: AppliedState, request: rpc.PutRequest): Applied {
+function applyPut(state: AppliedState, request: rpc.PutRequest): ApplyResult {
   checkPut(state.store, request, state.lessor)
-  return write(state, (txn) => putOp(txn, request))
+  return applyWrite(state, (txn) => executePutOp(txn, request))
 }
 
-function write(state: AppliedState, operation: (txn: WriteTxn) => OpResult): Applied {
+function applyWrite(state: AppliedState, operation: (txn: WriteTxn) => OpResult): ApplyResult {
   const txn = state.store.begin()
   const result = operation(txn)
-  end(state, txn)
+  commitTxn(state, txn)
   return { kind: 'operation', revision: state.store.revision, result }
 }
 
-function applyTxn(state: AppliedState, request: rpc.TxnRequest): Applied {
+function applyTxn(state: AppliedState, request: rpc.TxnRequest): ApplyResult {
   const { store, lessor } = state
   const path = choosePath(store, request)
   checkPath(store, request, path, lessor)
   const txn = store.begin()
   const result = executePath(txn, request, path)
-  end(state, txn)
+  commitTxn(state, txn)
   return { kind: 'txn', revision: store.revision, result }
 }
 
 /** A key belongs to the lease of its latest put. Without leases there is nothing to tell. */
-function end({ lessor }: AppliedState, txn: WriteTxn): void {
+function commitTxn({ lessor }: AppliedState, txn: WriteTxn): void {
   const changes = txn.end()
   if (lessor.size === 0) return
   for (const { key, lease, tombstone } of changes) lessor.attach(tombstone ? 0n : lease, key)
 }
 
-function grant({ store, lessor }: AppliedState, request: rpc.LeaseGrantRequest): Applied {
+function applyLeaseGrant(
+  { store, lessor }: AppliedState,
+  request: rpc.LeaseGrantRequest,
+): ApplyResult {
   const id = BigInt(request.ID)
   const { ttlSeconds } = lessor.grant(id, Number(request.TTL))
   return { kind: 'leaseGrant', revision: store.revision, id, ttlSeconds }
 }
 
 /** As etcd: those before one that is gone are taken. */
-function checkpointLeases(state: AppliedState, { checkpoints }: LeaseCheckpointRequest): Applied {
+function applyLeaseCheckpoints(
+  state: AppliedState,
+  { checkpoints }: LeaseCheckpointRequest,
+): ApplyResult {
   for (const { ID, remaining_TTL } of checkpoints) {
     state.lessor.checkpoint({ id: BigInt(ID), remainingTtlSeconds: Number(remaining_TTL) })
   }
-  return done(state)
+  return doneResult(state)
 }
 
-function applyAlarm({ alarms, store }: AppliedState, request: rpc.AlarmRequest): Applied {
+function applyAlarm({ alarms, store }: AppliedState, request: rpc.AlarmRequest): ApplyResult {
   const alarm = { memberId: BigInt(request.memberID), alarm: request.alarm }
-  const changed =
+  const resultAlarms =
     request.action === rpc.AlarmRequest_AlarmAction.GET
       ? alarms.list(request.alarm)
       : request.action === rpc.AlarmRequest_AlarmAction.ACTIVATE
         ? alarms.activate(alarm)
         : alarms.deactivate(alarm)
-  return { kind: 'alarm', revision: store.revision, alarms: changed }
+  return { kind: 'alarm', revision: store.revision, alarms: resultAlarms }
 }
 
 function checkAlarms(alarms: Alarms, request: InternalRaftRequest): void {
@@ -136,7 +145,7 @@ function checkAlarms(alarms: Alarms, request: InternalRaftRequest): void {
 }
 
 /** Undefined: whoever it was had not logged in. */
-function proposerOf({ header }: InternalRaftRequest): Identity | undefined {
+function proposerIdentity({ header }: InternalRaftRequest): Identity | undefined {
   const revision = Number(header?.auth_revision ?? 0)
   return revision === 0 ? undefined : { user: header?.username ?? '', revision }
 }

@@ -6,7 +6,7 @@ import * as schema from '../schema.js'
 import type { AppliedState } from './state.js'
 
 /** @throws CorruptionError naming the item that does not decode */
-export async function restoreAllButKeys(
+export async function restoreNonKeyState(
   database: Database,
   { auth, lessor, alarms }: AppliedState,
 ): Promise<void> {
@@ -16,29 +16,32 @@ export async function restoreAllButKeys(
   auth.restore({
     enabled: enabled && schema.decodeFlag(enabled),
     revision: revision === undefined ? 0 : (schema.decodeUint64(revision) ?? 0),
-    users: await collect(database, 'authUsers', ({ value }) =>
+    users: await decodeBucket(database, 'authUsers', ({ value }) =>
       schema.decodeUser(Buffer.from(value)),
     ),
-    roles: await collect(database, 'authRoles', ({ value }) =>
+    roles: await decodeBucket(database, 'authRoles', ({ value }) =>
       schema.decodeRole(Buffer.from(value)),
     ),
   })
-  lessor.restore(await collect(database, 'lease', ({ value }) => schema.decodeLease(value)))
-  alarms.restore(await collect(database, 'alarm', ({ key }) => schema.decodeAlarm(key)))
+  lessor.restore(await decodeBucket(database, 'lease', ({ value }) => schema.decodeLease(value)))
+  alarms.restore(await decodeBucket(database, 'alarm', ({ key }) => schema.decodeAlarm(key)))
 }
 
 /** To be called when keys have been restored. */
-export function attachKeys({ store, lessor }: Pick<AppliedState, 'store' | 'lessor'>): void {
+export function attachKeysToLeases({
+  store,
+  lessor,
+}: Pick<AppliedState, 'store' | 'lessor'>): void {
   for (const { key, lease } of store.leasedKeys()) lessor.attach(lease, key)
 }
 
 /** Everything of a small bucket. @throws CorruptionError naming the item that does not decode */
-export async function collect<T>(
+export async function decodeBucket<T>(
   database: Database,
   bucket: schema.BucketName,
   decode: (item: { key: Buffer; value: Buffer }) => T | undefined,
 ): Promise<T[]> {
-  const all: T[] = []
+  const items: T[] = []
   for await (const leaf of database.leaves(bucket)) {
     for (let index = 0; index < leaf.count; index++) {
       const item = decode({ key: leaf.key(index), value: leaf.value(index) })
@@ -50,8 +53,8 @@ export async function collect<T>(
           found: 'something else',
         })
       }
-      all.push(item)
+      items.push(item)
     }
   }
-  return all
+  return items
 }

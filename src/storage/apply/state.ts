@@ -1,9 +1,9 @@
 // state.ts: what requests out of the log change: keys, leases, users and alarms, and how these know
 // each other. A member holds all of them; whoever reads the directory of a stopped one holds as
 // much as the requests at the end of its log are about.
-import type { Passwords } from '../auth/password.js'
+import type { PasswordHasher } from '../auth/password.js'
 import { AuthStore } from '../auth/store.js'
-import type { Tokens } from '../auth/token.js'
+import type { TokenProvider } from '../auth/token.js'
 import { Lessor, type LessorOptions } from '../lease/lessor.js'
 import { Store } from '../mvcc/store.js'
 import { Alarms } from './alarm.js'
@@ -15,21 +15,25 @@ export interface AppliedState {
   readonly alarms: Alarms
 }
 
-interface Parts extends Pick<LessorOptions, 'clock' | 'minTtlSeconds'> {
-  tokens: Tokens
-  passwords: Passwords
+interface AppliedStateDeps extends Pick<LessorOptions, 'clock' | 'minTtlSeconds'> {
+  tokens: TokenProvider
+  passwords: PasswordHasher
 }
 
 /** Nothing has been applied yet. */
-export function newState({ clock, minTtlSeconds, ...users }: Parts): AppliedState {
+export function createAppliedState({
+  clock,
+  minTtlSeconds,
+  ...authDeps
+}: AppliedStateDeps): AppliedState {
   const store = new Store()
-  const deleteKeys = (keys: readonly Buffer[]): void => deleteAtOnce(store, keys)
+  const deleteKeys = (keys: readonly Buffer[]): void => deleteInOneTxn(store, keys)
   const lessor = new Lessor({ clock, minTtlSeconds, deleteKeys })
-  return { store, lessor, auth: new AuthStore(users), alarms: new Alarms() }
+  return { store, lessor, auth: new AuthStore(authDeps), alarms: new Alarms() }
 }
 
 /** One transaction, so that all keys of a lease go at one revision. */
-function deleteAtOnce(store: Store, keys: readonly Buffer[]): void {
+function deleteInOneTxn(store: Store, keys: readonly Buffer[]): void {
   const txn = store.begin()
   for (const key of keys) txn.deleteRange(key, undefined)
   txn.end()

@@ -3,17 +3,17 @@
 // checkPath() makes sure that all chosen operations can run; executePath() runs them.
 import * as rpc from '../../protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
-import type { Stored } from '../mvcc/key-index.js'
+import type { StoredRecord } from '../mvcc/key-index.js'
 import type { WriteTxn } from '../mvcc/store.js'
-import { executeRange, type RangeResult, type Reader, rangeEnd } from './range.js'
+import { executeRange, normalizeRangeEnd, type RangeReader, type RangeResult } from './range.js'
 
 const { Compare_CompareResult: Result, Compare_CompareTarget: Target } = rpc
 
 /** What one executed operation gives; the tree has the shape of the TxnResponse. */
 export type OpResult =
   | { kind: 'range'; request: rpc.RangeRequest; revision: number; result: RangeResult }
-  | { kind: 'put'; revision: number; prev: Stored | undefined }
-  | { kind: 'deleteRange'; revision: number; deleted: number; prevs: Stored[] }
+  | { kind: 'put'; revision: number; prev: StoredRecord | undefined }
+  | { kind: 'deleteRange'; revision: number; deleted: number; prevs: StoredRecord[] }
   | { kind: 'txn'; result: TxnResult }
 
 export interface TxnResult {
@@ -22,33 +22,33 @@ export interface TxnResult {
 }
 
 /** The branches chosen by the compares: one for each transaction, outer before inner. */
-export interface Path {
+export interface TxnPath {
   succeeded: boolean
   /** The paths of nested transactions, by operation; undefined: there are none, as mostly. */
-  nested: (Path | undefined)[] | undefined
+  nested: (TxnPath | undefined)[] | undefined
 }
 
 /** What operations need to know besides the store. */
-export interface Leases {
+export interface LeaseLookup {
   has(id: bigint): boolean
 }
 
 /** No operation of either branch writes, and none is a transaction. */
 export function isReadOnly(request: rpc.TxnRequest): boolean {
-  const ranges = (ops: readonly rpc.RequestOp[]) =>
+  const areAllRanges = (ops: readonly rpc.RequestOp[]) =>
     ops.every((op) => op.request_range !== undefined)
-  return ranges(request.success) && ranges(request.failure)
+  return areAllRanges(request.success) && areAllRanges(request.failure)
 }
 
 /** Every range may be answered locally; true of a transaction without operations. */
 export function isSerializable(request: rpc.TxnRequest): boolean {
-  const local = (ops: readonly rpc.RequestOp[]) =>
+  const areAllSerializable = (ops: readonly rpc.RequestOp[]) =>
     ops.every((op) => op.request_range === undefined || op.request_range.serializable)
-  return local(request.success) && local(request.failure)
+  return areAllSerializable(request.success) && areAllSerializable(request.failure)
 }
 
-export function choosePath(reader: Reader, request: rpc.TxnRequest): Path {
-  const succeeded = request.compare.every((compare) => holds(reader, compare))
+export function choosePath(reader: RangeReader, request: rpc.TxnRequest): TxnPath {
+  const succeeded = request.compare.every((compare) => evaluateCompare(reader, compare))
   const ops = succeeded ? request.success : request.failure
   if (!ops.some((op) => op.request_txn !== undefined)) return { succeeded, nested: undefined }
   const nested = ops.map((op) => (op.request_txn ? choosePath(reader, op.request_txn) : undefined))
@@ -61,22 +61,22 @@ export function choosePath(reader: Reader, request: rpc.TxnRequest): Path {
  * @throws EtcdError
  */
 export function checkPath(
-  reader: Reader & { revision: number; compactRevision: number },
+  reader: RangeReader & { revision: number; compactRevision: number },
   request: rpc.TxnRequest,
-  path: Path,
-  leases: Leases,
+  path: TxnPath,
+  leases: LeaseLookup,
 ): void {
   const ops = chosenOps(request, path)
   for (const { request_put: put } of ops) {
     if (put === undefined) continue
-    checkIgnored(reader, put)
+    checkIgnoreFlags(reader, put)
     checkLease(put, leases)
   }
   for (const { request_range: range } of ops) if (range) checkRevision(reader, range)
 }
 
 /** All operations on the path, those of nested transactions in the place of the transaction. */
-function chosenOps(request: rpc.TxnRequest, path: Path): readonly rpc.RequestOp[] {
+function chosenOps(request: rpc.TxnRequest, path: TxnPath): readonly rpc.RequestOp[] {
   const ops = path.succeeded ? request.success : request.failure
   if (path.nested === undefined) return ops
   return ops.flatMap((op, index) => {
@@ -86,12 +86,12 @@ function chosenOps(request: rpc.TxnRequest, path: Path): readonly rpc.RequestOp[
 }
 
 /** Runs a checked path in order. A range after a put of the same transaction sees it. */
-export function executePath(txn: WriteTxn, request: rpc.TxnRequest, path: Path): TxnResult {
+export function executePath(txn: WriteTxn, request: rpc.TxnRequest, path: TxnPath): TxnResult {
   const ops = path.succeeded ? request.success : request.failure
   const responses = ops.map((op, index): OpResult => {
-    if (op.request_range) return rangeOp(txn, op.request_range)
-    if (op.request_put) return putOp(txn, op.request_put)
-    if (op.request_delete_range) return deleteOp(txn, op.request_delete_range)
+    if (op.request_range) return executeRangeOp(txn, op.request_range)
+    if (op.request_put) return executePutOp(txn, op.request_put)
+    if (op.request_delete_range) return executeDeleteOp(txn, op.request_delete_range)
     const nested = path.nested?.[index]
     if (op.request_txn === undefined || nested === undefined) throw new EtcdError('keyNotFound')
     return { kind: 'txn', result: executePath(txn, op.request_txn, nested) }
@@ -101,14 +101,14 @@ export function executePath(txn: WriteTxn, request: rpc.TxnRequest, path: Path):
 
 /** Runs a read-only transaction on the store itself. */
 export function executeReads(
-  reader: Reader & { revision: number },
+  reader: RangeReader & { revision: number },
   request: rpc.TxnRequest,
-  path: Path,
+  path: TxnPath,
 ): TxnResult {
   const ops = path.succeeded ? request.success : request.failure
   const responses = ops.map((op): OpResult => {
     if (op.request_range === undefined) throw new EtcdError('keyNotFound')
-    return rangeOp(reader, op.request_range)
+    return executeRangeOp(reader, op.request_range)
   })
   return { succeeded: path.succeeded, responses }
 }
@@ -118,47 +118,50 @@ export function executeReads(
  * transaction.
  * @throws EtcdError leaseNotFound, keyNotFound
  */
-export function checkPut(reader: Reader, request: rpc.PutRequest, leases: Leases): void {
+export function checkPut(reader: RangeReader, request: rpc.PutRequest, leases: LeaseLookup): void {
   checkLease(request, leases)
-  checkIgnored(reader, request)
+  checkIgnoreFlags(reader, request)
 }
 
-function checkLease(request: rpc.PutRequest, leases: Leases): void {
+function checkLease(request: rpc.PutRequest, leases: LeaseLookup): void {
   const lease = BigInt(request.lease)
   if (lease !== 0n && !leases.has(lease)) throw new EtcdError('leaseNotFound')
 }
 
 /** ignore_value and ignore_lease keep what the key has; the key must exist then. */
-function checkIgnored(reader: Reader, request: rpc.PutRequest): void {
+function checkIgnoreFlags(reader: RangeReader, request: rpc.PutRequest): void {
   if (!request.ignore_value && !request.ignore_lease) return
-  if (current(reader, request.key) === undefined) throw new EtcdError('keyNotFound')
+  if (currentRecord(reader, request.key) === undefined) throw new EtcdError('keyNotFound')
 }
 
-export function putOp(txn: WriteTxn, request: rpc.PutRequest): OpResult {
+export function executePutOp(txn: WriteTxn, request: rpc.PutRequest): OpResult {
   const needsPrev = request.prev_kv || request.ignore_value || request.ignore_lease
-  const prev = needsPrev ? current(txn, request.key) : undefined
+  const prev = needsPrev ? currentRecord(txn, request.key) : undefined
   const value = request.ignore_value && prev ? prev.value : request.value
   const lease = request.ignore_lease && prev ? prev.lease : BigInt(request.lease)
   txn.put(request.key, value, lease)
   return { kind: 'put', revision: txn.revision, prev: request.prev_kv ? prev : undefined }
 }
 
-export function deleteOp(txn: WriteTxn, request: rpc.DeleteRangeRequest): OpResult {
-  const deleted = txn.deleteRange(request.key, rangeEnd(request.range_end))
+export function executeDeleteOp(txn: WriteTxn, request: rpc.DeleteRangeRequest): OpResult {
+  const deletedRecords = txn.deleteRange(request.key, normalizeRangeEnd(request.range_end))
   return {
     kind: 'deleteRange',
     revision: txn.revision,
-    deleted: deleted.length,
-    prevs: request.prev_kv ? deleted : [],
+    deleted: deletedRecords.length,
+    prevs: request.prev_kv ? deletedRecords : [],
   }
 }
 
-function rangeOp(reader: Reader & { revision: number }, request: rpc.RangeRequest): OpResult {
+function executeRangeOp(
+  reader: RangeReader & { revision: number },
+  request: rpc.RangeRequest,
+): OpResult {
   const result = executeRange(reader, request)
   return { kind: 'range', request, revision: reader.revision, result }
 }
 
-function current(reader: Reader, key: Buffer): Stored | undefined {
+function currentRecord(reader: RangeReader, key: Buffer): StoredRecord | undefined {
   return reader.range(key, undefined, {}).items[0]
 }
 
@@ -174,13 +177,13 @@ function checkRevision(
 }
 
 /** A compare holds when it holds for every key of its interval; no key counts as an absent key. */
-function holds(reader: Reader, compare: rpc.Compare): boolean {
-  const { items } = reader.range(compare.key, rangeEnd(compare.range_end), {})
-  if (items.length > 0) return items.every((item) => holdsFor(item, compare))
-  return compare.target !== Target.VALUE && holdsFor(absent, compare)
+function evaluateCompare(reader: RangeReader, compare: rpc.Compare): boolean {
+  const { items } = reader.range(compare.key, normalizeRangeEnd(compare.range_end), {})
+  if (items.length > 0) return items.every((item) => evaluateCompareFor(item, compare))
+  return compare.target !== Target.VALUE && evaluateCompareFor(absentKey, compare)
 }
 
-const absent = {
+const absentKey = {
   version: 0,
   createRevision: 0,
   main: 0,
@@ -188,10 +191,10 @@ const absent = {
   value: Buffer.alloc(0),
 } as const
 
-type Compared = Pick<Stored, 'version' | 'createRevision' | 'main' | 'lease' | 'value'>
+type CompareFields = Pick<StoredRecord, 'version' | 'createRevision' | 'main' | 'lease' | 'value'>
 
-function holdsFor(item: Compared, compare: rpc.Compare): boolean {
-  const sign = difference(item, compare)
+function evaluateCompareFor(item: CompareFields, compare: rpc.Compare): boolean {
+  const sign = compareTarget(item, compare)
   switch (compare.result) {
     case Result.EQUAL:
       return sign === 0
@@ -207,7 +210,7 @@ function holdsFor(item: Compared, compare: rpc.Compare): boolean {
 }
 
 /** Below, at or above 0, as the item's side is smaller, equal or greater. */
-function difference(item: Compared, compare: rpc.Compare): number {
+function compareTarget(item: CompareFields, compare: rpc.Compare): number {
   switch (compare.target) {
     case Target.VERSION:
       return item.version - Number(compare.version ?? '0')
@@ -216,7 +219,7 @@ function difference(item: Compared, compare: rpc.Compare): number {
     case Target.MOD:
       return item.main - Number(compare.mod_revision ?? '0')
     case Target.VALUE:
-      return Buffer.compare(item.value, compare.value ?? absent.value)
+      return Buffer.compare(item.value, compare.value ?? absentKey.value)
     case Target.LEASE: {
       const lease = BigInt(compare.lease ?? '0')
       return item.lease === lease ? 0 : item.lease < lease ? -1 : 1

@@ -19,8 +19,8 @@ const digestBytes = 23
 /** Both about a millisecond. */
 const roundsPerStep = 16
 const termsPerStep = 512n
-const wordsOfP = 18
-const wordsOfS = 4 * 256
+const pArrayWords = 18
+const sBoxWords = 4 * 256
 
 export interface BcryptHash {
   cost: number
@@ -33,8 +33,8 @@ export function* bcryptSteps(
   password: Uint8Array,
   { cost, salt }: Omit<BcryptHash, 'digest'>,
 ): Generator<void, Buffer, void> {
-  const key = words(Buffer.concat([password, Buffer.alloc(1)]), wordsOfP)
-  const saltWords = words(salt, wordsOfP)
+  const key = toWords(Buffer.concat([password, Buffer.alloc(1)]), pArrayWords)
+  const saltWords = toWords(salt, pArrayWords)
   const cipher = new Blowfish(yield* initialState())
   cipher.expand(key, saltWords)
   const rounds = 2 ** cost
@@ -48,23 +48,23 @@ export function* bcryptSteps(
 
 /** As etcd writes it, and reads it again. */
 export function formatHash({ cost, salt, digest }: BcryptHash): string {
-  return `$2a$${String(cost).padStart(2, '0')}$${encoded(salt)}${encoded(digest)}`
+  return `$2a$${String(cost).padStart(2, '0')}$${encodeBcryptBase64(salt)}${encodeBcryptBase64(digest)}`
 }
 
 export function parseHash(text: string): BcryptHash | undefined {
-  const [, digits, salt, digest] = hashForm.exec(text) ?? []
+  const [, digits, salt, digest] = hashPattern.exec(text) ?? []
   const cost = Number(digits)
   if (salt === undefined || digest === undefined || cost < costMin || cost > costMax) {
     return undefined
   }
   return {
     cost,
-    salt: decoded(salt).subarray(0, saltBytes),
-    digest: decoded(digest).subarray(0, digestBytes),
+    salt: decodeBcryptBase64(salt).subarray(0, saltBytes),
+    digest: decodeBcryptBase64(digest).subarray(0, digestBytes),
   }
 }
 
-const hashForm = /^\$2[a-z]?\$(\d\d)\$([./A-Za-z0-9]{22})([./A-Za-z0-9]{31})$/
+const hashPattern = /^\$2[a-z]?\$(\d\d)\$([./A-Za-z0-9]{22})([./A-Za-z0-9]{31})$/
 
 class Blowfish {
   readonly #p: Int32Array
@@ -72,7 +72,7 @@ class Blowfish {
   #left = 0
   #right = 0
 
-  constructor({ p, s }: State) {
+  constructor({ p, s }: BlowfishState) {
     this.#p = p.slice()
     this.#s = s.slice()
   }
@@ -80,20 +80,20 @@ class Blowfish {
   /** Mixes a key of 18 words into the state, and a salt of 4 words that repeats. */
   expand(key: Int32Array, salt: Int32Array): void {
     const p = this.#p
-    for (let i = 0; i < wordsOfP; i++) p[i] = at(p, i) ^ at(key, i)
+    for (let i = 0; i < pArrayWords; i++) p[i] = wordAt(p, i) ^ wordAt(key, i)
     this.#left = 0
     this.#right = 0
     this.#refill(p, salt, 0)
-    this.#refill(this.#s, salt, wordsOfP)
+    this.#refill(this.#s, salt, pArrayWords)
   }
 
   /** What becomes of the three blocks of the magic text when they are encrypted 64 times. */
   digest(): Buffer {
-    const out = Buffer.alloc(magic.length * 4)
-    for (let i = 0; i < magic.length; i += 2) {
-      this.#left = at(magic, i)
-      this.#right = at(magic, i + 1)
-      for (let time = 0; time < 64; time++) this.#encrypt()
+    const out = Buffer.alloc(magicWords.length * 4)
+    for (let i = 0; i < magicWords.length; i += 2) {
+      this.#left = wordAt(magicWords, i)
+      this.#right = wordAt(magicWords, i + 1)
+      for (let iteration = 0; iteration < 64; iteration++) this.#encrypt()
       out.writeInt32BE(this.#left, i * 4)
       out.writeInt32BE(this.#right, i * 4 + 4)
     }
@@ -103,8 +103,8 @@ class Blowfish {
   /** Replaces two words after the other by the block that goes on being encrypted. */
   #refill(target: Int32Array, salt: Int32Array, offset: number): void {
     for (let i = 0; i < target.length; i += 2) {
-      this.#left ^= at(salt, (offset + i) & 3)
-      this.#right ^= at(salt, (offset + i + 1) & 3)
+      this.#left ^= wordAt(salt, (offset + i) & 3)
+      this.#right ^= wordAt(salt, (offset + i + 1) & 3)
       this.#encrypt()
       target[i] = this.#left
       target[i + 1] = this.#right
@@ -115,61 +115,61 @@ class Blowfish {
   #encrypt(): void {
     const p = this.#p
     const s = this.#s
-    let left = this.#left ^ at(p, 0)
+    let left = this.#left ^ wordAt(p, 0)
     let right = this.#right
     for (let i = 1; i <= 16; i += 2) {
-      right ^= mixed(s, left) ^ at(p, i)
-      left ^= mixed(s, right) ^ at(p, i + 1)
+      right ^= roundFunction(s, left) ^ wordAt(p, i)
+      left ^= roundFunction(s, right) ^ wordAt(p, i + 1)
     }
-    this.#left = right ^ at(p, 17)
+    this.#left = right ^ wordAt(p, 17)
     this.#right = left
   }
 }
 
-function mixed(s: Int32Array, word: number): number {
-  const sum = at(s, word >>> 24) + at(s, 256 | ((word >>> 16) & 255))
-  return ((sum ^ at(s, 512 | ((word >>> 8) & 255))) + at(s, 768 | (word & 255))) | 0
+function roundFunction(s: Int32Array, word: number): number {
+  const sum = wordAt(s, word >>> 24) + wordAt(s, 256 | ((word >>> 16) & 255))
+  return ((sum ^ wordAt(s, 512 | ((word >>> 8) & 255))) + wordAt(s, 768 | (word & 255))) | 0
 }
 
 /** Every index here is in range by construction. */
-function at(array: Int32Array, index: number): number {
+function wordAt(array: Int32Array, index: number): number {
   return array[index] as number
 }
 
 const noSalt = new Int32Array(4)
 
 /** Big-endian words of bytes that repeat. */
-function words(bytes: Uint8Array, count: number): Int32Array {
-  const repeated = Buffer.alloc(count * 4, bytes)
-  return Int32Array.from({ length: count }, (_, index) => repeated.readInt32BE(index * 4))
+function toWords(bytes: Uint8Array, count: number): Int32Array {
+  const buffer = Buffer.alloc(count * 4, bytes)
+  return Int32Array.from({ length: count }, (_, index) => buffer.readInt32BE(index * 4))
 }
 
-const magic = words(Buffer.from('OrpheanBeholderScryDoubt'), 6)
+const magicWords = toWords(Buffer.from('OrpheanBeholderScryDoubt'), 6)
 
-interface State {
+interface BlowfishState {
   readonly p: Int32Array
   readonly s: Int32Array
 }
 
-let firstState: State | undefined
+let cachedInitialState: BlowfishState | undefined
 
 /** P and S begin as the fraction of pi, all 1042 words of it: made on first use, then kept. */
-function* initialState(): Generator<void, State, void> {
-  if (firstState !== undefined) return firstState
-  const count = wordsOfP + wordsOfS
+function* initialState(): Generator<void, BlowfishState, void> {
+  if (cachedInitialState !== undefined) return cachedInitialState
+  const count = pArrayWords + sBoxWords
   const fraction = yield* piFraction(count * 32)
-  const all = words(Buffer.from(fraction.toString(16).padStart(count * 8, '0'), 'hex'), count)
-  firstState = { p: all.subarray(0, wordsOfP), s: all.subarray(wordsOfP) }
-  return firstState
+  const piWords = toWords(Buffer.from(fraction.toString(16).padStart(count * 8, '0'), 'hex'), count)
+  cachedInitialState = { p: piWords.subarray(0, pArrayWords), s: piWords.subarray(pArrayWords) }
+  return cachedInitialState
 }
 
 /** pi = 16 arctan 1/5 - 4 arctan 1/239 (Machin, 1706), in fixed point with bits to spare. */
 function* piFraction(bits: number): Generator<void, bigint, void> {
-  const spare = 64n
-  const one = 1n << (BigInt(bits) + spare)
-  const fifth = yield* arctanOfInverse(5n, one)
-  const pi = 16n * fifth - 4n * (yield* arctanOfInverse(239n, one))
-  return (pi - 3n * one) >> spare
+  const guardBits = 64n
+  const one = 1n << (BigInt(bits) + guardBits)
+  const arctanOfFifth = yield* arctanOfInverse(5n, one)
+  const pi = 16n * arctanOfFifth - 4n * (yield* arctanOfInverse(239n, one))
+  return (pi - 3n * one) >> guardBits
 }
 
 /** 1/x - 1/3x³ + 1/5x⁵ - ... */
@@ -185,17 +185,21 @@ function* arctanOfInverse(x: bigint, one: bigint): Generator<void, bigint, void>
 }
 
 /** bcrypt's own base64: other digits, in another order, and no padding. */
-const alphabet = './ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789'
-const standard = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/'
+const bcryptAlphabet = './ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789'
+const standardAlphabet = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/'
 
-function encoded(bytes: Buffer): string {
-  return translated(bytes.toString('base64').replaceAll('=', ''), standard, alphabet)
+function encodeBcryptBase64(bytes: Buffer): string {
+  return translateAlphabet(
+    bytes.toString('base64').replaceAll('=', ''),
+    standardAlphabet,
+    bcryptAlphabet,
+  )
 }
 
-function decoded(text: string): Buffer {
-  return Buffer.from(translated(text, alphabet, standard), 'base64')
+function decodeBcryptBase64(text: string): Buffer {
+  return Buffer.from(translateAlphabet(text, bcryptAlphabet, standardAlphabet), 'base64')
 }
 
-function translated(text: string, from: string, to: string): string {
+function translateAlphabet(text: string, from: string, to: string): string {
   return text.replace(/./g, (digit) => to[from.indexOf(digit)] ?? '')
 }

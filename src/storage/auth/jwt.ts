@@ -6,7 +6,7 @@
 // old for a request that names keys, and the client logs in again.
 import * as crypto from 'node:crypto'
 import type { Clock } from '../../platform/clock.js'
-import { type Identity, type Login, TokenError, type Tokens } from './token.js'
+import { type Identity, type Login, TokenError, type TokenProvider } from './token.js'
 
 export interface JwtOptions {
   /** RS256, PS384, ES512, HS256, EdDSA and so on. */
@@ -21,10 +21,10 @@ export interface JwtOptions {
 interface Signer {
   /** Undefined: only checks. */
   sign: ((data: Buffer) => Buffer) | undefined
-  isSigned(data: Buffer, signature: Buffer): boolean
+  verify(data: Buffer, signature: Buffer): boolean
 }
 
-export class JwtTokens implements Tokens {
+export class JwtTokens implements TokenProvider {
   readonly #clock: Pick<Clock, 'wall'>
   readonly #method: string
   readonly #ttlMs: number
@@ -35,60 +35,60 @@ export class JwtTokens implements Tokens {
     this.#clock = clock
     this.#method = options.signMethod
     this.#ttlMs = options.ttlMs
-    this.#signer = signer(options)
+    this.#signer = createSigner(options)
   }
 
-  letters(): string {
+  generatePrefix(): string {
     return ''
   }
 
-  remember(): void {}
+  register(): void {}
 
   issue({ user, revision }: Login): string {
     if (this.#signer.sign === undefined) {
       throw new TokenError('auth: token signing attempted with verify-only key')
     }
     const exp = Math.floor((this.#clock.wall() + this.#ttlMs) / 1000)
-    const signed = [
+    const signingInput = [
       { alg: this.#method, typ: 'JWT' },
       { exp, revision, username: user } satisfies JwtClaimsJson,
     ]
       .map((part) => Buffer.from(JSON.stringify(part)).toString('base64url'))
       .join('.')
-    return `${signed}.${this.#signer.sign(Buffer.from(signed)).toString('base64url')}`
+    return `${signingInput}.${this.#signer.sign(Buffer.from(signingInput)).toString('base64url')}`
   }
 
-  knownFrom(): number {
+  requiredIndex(): number {
     return 0
   }
 
   identify(token: string): Identity | undefined {
-    const [header, claims, signature, ...more] = token.split('.')
+    const [header, claims, signature, ...extraParts] = token.split('.')
     if (
       header === undefined ||
       claims === undefined ||
       signature === undefined ||
-      more.length > 0
+      extraParts.length > 0
     ) {
       return undefined
     }
     // The method is ours to choose: one that the token brings along may be none at all.
-    if (object(header)?.alg !== this.#method) return undefined
-    const bytes = Buffer.from(signature, 'base64url')
-    if (!this.#signer.isSigned(Buffer.from(`${header}.${claims}`), bytes)) return undefined
-    return this.#identity(object(claims) ?? {})
+    if (decodeJsonSegment(header)?.alg !== this.#method) return undefined
+    const signatureBytes = Buffer.from(signature, 'base64url')
+    if (!this.#signer.verify(Buffer.from(`${header}.${claims}`), signatureBytes)) return undefined
+    return this.#identityFromClaims(decodeJsonSegment(claims) ?? {})
   }
 
-  forget(): void {}
+  invalidateUser(): void {}
 
-  forgetAll(): void {}
+  invalidateAll(): void {}
 
-  #identity(claims: Readonly<Record<string, unknown>>): Identity | undefined {
+  #identityFromClaims(claims: Readonly<Record<string, unknown>>): Identity | undefined {
     const { username, revision, exp, nbf } = claims
     if (typeof username !== 'string' || typeof revision !== 'number') return undefined
-    const seconds = this.#clock.wall() / 1000
-    if (exp !== undefined && !(typeof exp === 'number' && seconds < exp)) return undefined
-    if (nbf !== undefined && !(typeof nbf === 'number' && seconds >= nbf)) return undefined
+    const nowSeconds = this.#clock.wall() / 1000
+    if (exp !== undefined && !(typeof exp === 'number' && nowSeconds < exp)) return undefined
+    if (nbf !== undefined && !(typeof nbf === 'number' && nowSeconds >= nbf)) return undefined
     return { user: username, revision }
   }
 }
@@ -100,7 +100,7 @@ interface JwtClaimsJson {
   username: string
 }
 
-function object(part: string): Record<string, unknown> | undefined {
+function decodeJsonSegment(part: string): Record<string, unknown> | undefined {
   try {
     const value: unknown = JSON.parse(Buffer.from(part, 'base64url').toString())
     return typeof value === 'object' && value !== null ? { ...value } : undefined
@@ -116,70 +116,75 @@ const curves: Readonly<Record<string, string>> = {
   ES512: 'secp521r1',
 }
 
-function signer(options: JwtOptions): Signer {
+function createSigner(options: JwtOptions): Signer {
   const [, family, bits] = /^(RS|PS|ES|HS)(256|384|512)$/.exec(options.signMethod) ?? []
   const hash = `sha${bits}`
-  if (family === 'HS') return secretSigner(options, hash)
-  if (options.signMethod === 'EdDSA') return keySigner(options, { type: 'ed25519', hash: null })
-  if (family === 'RS') return keySigner(options, { type: 'rsa', hash })
+  if (family === 'HS') return createHmacSigner(options, hash)
+  if (options.signMethod === 'EdDSA')
+    return createKeyPairSigner(options, { type: 'ed25519', hash: null })
+  if (family === 'RS') return createKeyPairSigner(options, { type: 'rsa', hash })
   if (family === 'ES') {
-    return keySigner(options, { type: 'ec', hash, signing: { dsaEncoding: 'ieee-p1363' } })
+    return createKeyPairSigner(options, {
+      type: 'ec',
+      hash,
+      signOptions: { dsaEncoding: 'ieee-p1363' },
+    })
   }
   if (family !== 'PS') throw new TokenError('auth: invalid auth signature method')
   const padding = crypto.constants.RSA_PKCS1_PSS_PADDING
-  return keySigner(options, {
+  return createKeyPairSigner(options, {
     type: 'rsa',
     hash,
-    signing: { padding, saltLength: crypto.constants.RSA_PSS_SALTLEN_DIGEST },
-    checking: { padding, saltLength: crypto.constants.RSA_PSS_SALTLEN_AUTO },
+    signOptions: { padding, saltLength: crypto.constants.RSA_PSS_SALTLEN_DIGEST },
+    verifyOptions: { padding, saltLength: crypto.constants.RSA_PSS_SALTLEN_AUTO },
   })
 }
 
-function secretSigner({ privateKey }: JwtOptions, hash: string): Signer {
+function createHmacSigner({ privateKey }: JwtOptions, hash: string): Signer {
   if (privateKey === undefined || privateKey.length === 0) {
     throw new TokenError('auth: missing key data')
   }
-  const signature = (data: Buffer) => crypto.createHmac(hash, privateKey).update(data).digest()
+  const computeMac = (data: Buffer) => crypto.createHmac(hash, privateKey).update(data).digest()
   return {
-    sign: signature,
-    isSigned(data, given) {
-      const expected = signature(data)
-      return given.length === expected.length && crypto.timingSafeEqual(given, expected)
+    sign: computeMac,
+    verify(data, actual) {
+      const expected = computeMac(data)
+      return actual.length === expected.length && crypto.timingSafeEqual(actual, expected)
     },
   }
 }
 
-type How = Omit<crypto.SignKeyObjectInput, 'key'>
+type SignatureOptions = Omit<crypto.SignKeyObjectInput, 'key'>
 
-interface KeyMethod {
+interface KeyAlgorithm {
   type: string
   hash: string | null
-  signing?: How
+  signOptions?: SignatureOptions
   /** As signing when absent. */
-  checking?: How
+  verifyOptions?: SignatureOptions
 }
 
-function keySigner(options: JwtOptions, method: KeyMethod): Signer {
-  const { type, hash, signing = {}, checking = signing } = method
-  const privateKey = options.privateKey && parsed(options.privateKey, crypto.createPrivateKey)
-  const publicKey = options.publicKey && parsed(options.publicKey, crypto.createPublicKey)
+function createKeyPairSigner(options: JwtOptions, method: KeyAlgorithm): Signer {
+  const { type, hash, signOptions = {}, verifyOptions = signOptions } = method
+  const privateKey = options.privateKey && parseKey(options.privateKey, crypto.createPrivateKey)
+  const publicKey = options.publicKey && parseKey(options.publicKey, crypto.createPublicKey)
   const key = privateKey === undefined ? publicKey : crypto.createPublicKey(privateKey)
   if (key === undefined) throw new TokenError('auth: missing key data')
   const curve = curves[options.signMethod]
-  const isOfCurve = curve === undefined || key.asymmetricKeyDetails?.namedCurve === curve
-  if (key.asymmetricKeyType !== type || !isOfCurve) {
+  const hasExpectedCurve = curve === undefined || key.asymmetricKeyDetails?.namedCurve === curve
+  if (key.asymmetricKeyType !== type || !hasExpectedCurve) {
     throw new TokenError(`auth: the key is not one for ${options.signMethod}`)
   }
   if (publicKey !== undefined && !publicKey.equals(key)) {
     throw new TokenError("auth: public and private keys don't match")
   }
   return {
-    sign: privateKey && ((data) => crypto.sign(hash, data, { key: privateKey, ...signing })),
-    isSigned: (data, signature) => crypto.verify(hash, data, { key, ...checking }, signature),
+    sign: privateKey && ((data) => crypto.sign(hash, data, { key: privateKey, ...signOptions })),
+    verify: (data, signature) => crypto.verify(hash, data, { key, ...verifyOptions }, signature),
   }
 }
 
-function parsed(pem: Buffer, parse: (pem: Buffer) => crypto.KeyObject): crypto.KeyObject {
+function parseKey(pem: Buffer, parse: (pem: Buffer) => crypto.KeyObject): crypto.KeyObject {
   try {
     return parse(pem)
   } catch (error) {

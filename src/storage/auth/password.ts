@@ -21,7 +21,7 @@ import {
 export const defaultCost = 10
 
 /** Hashes that may wait: about a minute and a half of work at the default cost. */
-const waitingMax = 1_000
+const queuedHashesMax = 1_000
 
 /** A password that cannot be hashed as a whole. */
 export class PasswordError extends Error {
@@ -31,11 +31,11 @@ export class PasswordError extends Error {
   }
 }
 
-export class Passwords {
+export class PasswordHasher {
   readonly #cost: number
   readonly #random: Random
-  #waiting = 0
-  #last: Promise<unknown> = Promise.resolve()
+  #queuedCount = 0
+  #queueTail: Promise<unknown> = Promise.resolve()
 
   /** `cost`: each step doubles the work of a guess. */
   constructor(cost: number, random: Random) {
@@ -49,42 +49,45 @@ export class Passwords {
     if (bytes.length > passwordBytesMax) {
       throw new PasswordError(`bcrypt: password length exceeds ${passwordBytesMax} bytes`)
     }
-    const how = this.#newHash()
-    return formatHash({ ...how, digest: await this.#inTurn(() => bcryptSteps(bytes, how)) })
+    const params = this.#newHashParams()
+    return formatHash({ ...params, digest: await this.#enqueue(() => bcryptSteps(bytes, params)) })
   }
 
   /** False also for a hash that no password has. @throws EtcdError tooManyRequests */
   async matches(password: string, hash: string): Promise<boolean> {
     const expected = parseHash(hash)
     if (expected === undefined) return false
-    const digest = await this.#inTurn(() => bcryptSteps(Buffer.from(password), expected))
+    const digest = await this.#enqueue(() => bcryptSteps(Buffer.from(password), expected))
     return timingSafeEqual(digest, expected.digest)
   }
 
   /** In one piece, for the application of old log entries, which cannot wait. */
-  hashNow(password: string): string {
-    const how = this.#newHash()
-    const steps = bcryptSteps(Buffer.from(password), how)
+  hashSync(password: string): string {
+    const params = this.#newHashParams()
+    const steps = bcryptSteps(Buffer.from(password), params)
     for (;;) {
       const step = steps.next()
-      if (step.done) return formatHash({ ...how, digest: step.value })
+      if (step.done) return formatHash({ ...params, digest: step.value })
     }
   }
 
-  #newHash(): Omit<BcryptHash, 'digest'> {
+  #newHashParams(): Omit<BcryptHash, 'digest'> {
     return { cost: this.#cost, salt: this.#random.bytes(saltBytes) }
   }
 
-  #inTurn(begin: () => Generator<void, Buffer, void>): Promise<Buffer> {
-    if (this.#waiting >= waitingMax) return Promise.reject(new EtcdError('tooManyRequests'))
-    this.#waiting++
-    const mine = this.#last.then(() => finished(begin())).finally(() => this.#waiting--)
-    this.#last = mine.catch(() => {}) // whoever asked is told
-    return mine
+  #enqueue(createSteps: () => Generator<void, Buffer, void>): Promise<Buffer> {
+    if (this.#queuedCount >= queuedHashesMax)
+      return Promise.reject(new EtcdError('tooManyRequests'))
+    this.#queuedCount++
+    const result = this.#queueTail
+      .then(() => runSteps(createSteps()))
+      .finally(() => this.#queuedCount--)
+    this.#queueTail = result.catch(() => {}) // whoever asked is told
+    return result
   }
 }
 
-async function finished(steps: Generator<void, Buffer, void>): Promise<Buffer> {
+async function runSteps(steps: Generator<void, Buffer, void>): Promise<Buffer> {
   for (;;) {
     const step = steps.next()
     if (step.done) return step.value

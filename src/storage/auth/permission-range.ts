@@ -25,60 +25,62 @@ export class PermittedKeys {
 
   constructor(intervals: readonly Interval[]) {
     this.#intervals = intervals
-    this.#union = union(intervals)
+    this.#union = mergeIntervals(intervals)
   }
 
   /** An empty `end` asks for a single key; one NUL byte for everything from `key` on. */
-  cover(key: Buffer, end: Buffer): boolean {
-    const asked = interval(key, end)
-    if (asked.begin >= asked.end) return this.#coverNothing(asked)
-    const candidate = lastAtOrBefore(this.#union, asked.begin)
-    return candidate !== undefined && asked.end <= candidate.end
+  covers(key: Buffer, end: Buffer): boolean {
+    const range = toInterval(key, end)
+    if (range.begin >= range.end) return this.#coversEmptyRange(range)
+    const candidate = lastAtOrBefore(this.#union, range.begin)
+    return candidate !== undefined && range.end <= candidate.end
   }
 
   /** A range whose end comes before its begin has no keys; etcd asks one grant to hold both. */
-  #coverNothing({ begin, end }: Interval): boolean {
-    return this.#intervals.some((each) => each.begin < end && begin < each.end)
+  #coversEmptyRange({ begin, end }: Interval): boolean {
+    return this.#intervals.some((grant) => grant.begin < end && begin < grant.end)
   }
 }
 
-export function permittedKeys(
+export function buildPermittedKeys(
   permissions: readonly Permission[],
 ): Readonly<Record<Access, PermittedKeys>> {
-  const of = (wanted: Type) => {
-    const granted = permissions.filter(({ permType, key }) => {
-      return (permType === wanted || permType === Type.READWRITE) && key.length > 0
+  const keysForType = (permissionType: Type) => {
+    const matchingPermissions = permissions.filter(({ permType, key }) => {
+      return (permType === permissionType || permType === Type.READWRITE) && key.length > 0
     })
-    return new PermittedKeys(granted.map(({ key, range_end }) => interval(key, range_end)))
+    return new PermittedKeys(
+      matchingPermissions.map(({ key, range_end }) => toInterval(key, range_end)),
+    )
   }
-  return { read: of(Type.READ), write: of(Type.WRITE) }
+  return { read: keysForType(Type.READ), write: keysForType(Type.WRITE) }
 }
 
 /** Whether a role may be given these keys: at least one, however many. */
 export function isGrantable(key: Buffer, end: Buffer): boolean {
   if (key.length === 0) return false
-  return end.length === 0 || isOpen(end) || Buffer.compare(key, end) < 0
+  return end.length === 0 || isOpenEnd(end) || Buffer.compare(key, end) < 0
 }
 
-function interval(key: Buffer, end: Buffer): Interval {
+function toInterval(key: Buffer, end: Buffer): Interval {
   const begin = key.toString('latin1')
   if (end.length === 0) return { begin, end: `${begin}\0` }
-  return { begin, end: isOpen(end) ? openEnd : end.toString('latin1') }
+  return { begin, end: isOpenEnd(end) ? openEnd : end.toString('latin1') }
 }
 
-const isOpen = (end: Buffer): boolean => end.length === 1 && end[0] === 0
+const isOpenEnd = (end: Buffer): boolean => end.length === 1 && end[0] === 0
 
-function union(intervals: readonly Interval[]): Interval[] {
-  const sorted = intervals
+function mergeIntervals(intervals: readonly Interval[]): Interval[] {
+  const sortedIntervals = intervals
     .filter(({ begin, end }) => begin < end)
     .sort((a, b) => (a.begin < b.begin ? -1 : a.begin > b.begin ? 1 : 0))
-  const joined: { begin: string; end: string }[] = []
-  for (const { begin, end } of sorted) {
-    const last = joined.at(-1)
-    if (last === undefined || last.end < begin) joined.push({ begin, end })
+  const result: { begin: string; end: string }[] = []
+  for (const { begin, end } of sortedIntervals) {
+    const last = result.at(-1)
+    if (last === undefined || last.end < begin) result.push({ begin, end })
     else if (last.end < end) last.end = end
   }
-  return joined
+  return result
 }
 
 /** Of intervals by ascending begin. */
@@ -87,8 +89,8 @@ function lastAtOrBefore(intervals: readonly Interval[], key: string): Interval |
   let high = intervals.length
   while (low < high) {
     const middle = (low + high) >>> 1
-    const found = intervals[middle]
-    if (found !== undefined && found.begin <= key) low = middle + 1
+    const candidate = intervals[middle]
+    if (candidate !== undefined && candidate.begin <= key) low = middle + 1
     else high = middle
   }
   return intervals[low - 1]

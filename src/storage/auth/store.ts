@@ -11,14 +11,19 @@ import {
   type User,
 } from '../../protocol/etcd/gen/auth.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
-import type { Passwords } from './password.js'
-import { type Access, isGrantable, type PermittedKeys, permittedKeys } from './permission-range.js'
-import type { Identity, Login, Tokens } from './token.js'
+import type { PasswordHasher } from './password.js'
+import {
+  type Access,
+  buildPermittedKeys,
+  isGrantable,
+  type PermittedKeys,
+} from './permission-range.js'
+import type { Identity, Login, TokenProvider } from './token.js'
 
 const root = 'root'
 
 /** What the role root grants, though no role record says so. */
-const everything: Permission = {
+const rootPermission: Permission = {
   permType: PermissionType.READWRITE,
   key: Buffer.alloc(0),
   range_end: Buffer.alloc(1),
@@ -46,21 +51,21 @@ interface KeyInterval {
   end: Buffer
 }
 
-const noBytes = Buffer.alloc(0)
+const emptyBytes = Buffer.alloc(0)
 
 export class AuthStore {
-  readonly tokens: Tokens
-  readonly passwords: Passwords
+  readonly tokens: TokenProvider
+  readonly passwords: PasswordHasher
   #enabled: boolean | undefined
   /** 1 in a new store. */
   revision = 1
-  #endedLogins = 0
+  #expiredLoginsIndex = 0
   readonly #users = new Map<string, User>()
   readonly #roles = new Map<string, Role>()
   /** What a user's roles add up to; made when it is asked for, and dropped by any change. */
-  readonly #permitted = new Map<string, Readonly<Record<Access, PermittedKeys>>>()
+  readonly #permissionCache = new Map<string, Readonly<Record<Access, PermittedKeys>>>()
 
-  constructor({ tokens, passwords }: { tokens: Tokens; passwords: Passwords }) {
+  constructor({ tokens, passwords }: { tokens: TokenProvider; passwords: PasswordHasher }) {
     this.tokens = tokens
     this.passwords = passwords
   }
@@ -80,7 +85,7 @@ export class AuthStore {
     this.revision = Math.max(revision, 1)
     this.#users.clear()
     this.#roles.clear()
-    this.#permitted.clear()
+    this.#permissionCache.clear()
     for (const user of users) this.#users.set(user.name.toString(), user)
     for (const role of roles) this.#roles.set(role.name.toString(), role)
   }
@@ -90,8 +95,8 @@ export class AuthStore {
     return {
       enabled: this.#enabled,
       revision: this.revision,
-      users: inOrder(this.#users),
-      roles: inOrder(this.#roles),
+      users: sortedByName(this.#users),
+      roles: sortedByName(this.#roles),
     }
   }
 
@@ -108,16 +113,16 @@ export class AuthStore {
   disable(): void {
     if (!this.isEnabled) return
     this.#enabled = false
-    this.#changed()
-    this.tokens.forgetAll()
+    this.#bumpRevision()
+    this.tokens.invalidateAll()
   }
 
   /**
    * The log up to this index is of a former life of the member, and its tokens ended with that: to
    * come across their logins again must not give them new time.
    */
-  endLoginsUpTo(index: number): void {
-    this.#endedLogins = index
+  expireLoginsUpTo(index: number): void {
+    this.#expiredLoginsIndex = index
   }
 
   /** The password was checked by the member that proposed it. @throws EtcdError */
@@ -125,9 +130,9 @@ export class AuthStore {
     if (!this.isEnabled) throw new EtcdError('authNotEnabled')
     const user = this.#users.get(login.user)
     if (user === undefined || user.options?.no_password) throw new EtcdError('authFailed')
-    const done = { ...login, revision: this.revision }
-    if (login.index > this.#endedLogins) this.tokens.remember(done)
-    return done
+    const appliedLogin = { ...login, revision: this.revision }
+    if (login.index > this.#expiredLoginsIndex) this.tokens.register(appliedLogin)
+    return appliedLogin
   }
 
   user(name: string): User | undefined {
@@ -135,7 +140,7 @@ export class AuthStore {
   }
 
   userNames(): string[] {
-    return inOrder(this.#users).map(({ name }) => name.toString())
+    return sortedByName(this.#users).map(({ name }) => name.toString())
   }
 
   addUser({ name, password, noPassword }: NewUser): void {
@@ -147,40 +152,40 @@ export class AuthStore {
 
   deleteUser(name: string): void {
     if (this.isEnabled && name === root) throw new EtcdError('invalidAuthMgmt')
-    this.existingUser(name)
+    this.requireUser(name)
     this.#users.delete(name)
-    this.#changed()
-    this.tokens.forget(name)
+    this.#bumpRevision()
+    this.tokens.invalidateUser(name)
   }
 
   changePassword(name: string, password: Buffer): void {
-    const user = this.existingUser(name)
-    this.#putUser({ ...user, password: user.options?.no_password ? noBytes : password })
-    this.tokens.forget(name)
+    const user = this.requireUser(name)
+    this.#putUser({ ...user, password: user.options?.no_password ? emptyBytes : password })
+    this.tokens.invalidateUser(name)
   }
 
   /** A role that the user has already changes nothing. The role root needs no record. */
   grantRole(name: string, role: string): void {
-    const user = this.existingUser(name)
-    if (role !== root) this.#existingRole(role)
+    const user = this.requireUser(name)
+    if (role !== root) this.#requireRole(role)
     if (user.roles.includes(role)) return
-    this.#putUser({ ...user, roles: [...user.roles, role].sort(byBytes) })
+    this.#putUser({ ...user, roles: [...user.roles, role].sort(compareBytes) })
   }
 
   revokeRole(name: string, role: string): void {
     if (this.isEnabled && name === root && role === root) throw new EtcdError('invalidAuthMgmt')
-    const user = this.existingUser(name)
+    const user = this.requireUser(name)
     if (!user.roles.includes(role)) throw new EtcdError('roleNotGranted')
-    this.#putUser({ ...user, roles: user.roles.filter((each) => each !== role) })
+    this.#putUser({ ...user, roles: user.roles.filter((roleName) => roleName !== role) })
   }
 
   roleNames(): string[] {
-    return inOrder(this.#roles).map(({ name }) => name.toString())
+    return sortedByName(this.#roles).map(({ name }) => name.toString())
   }
 
   permissions(name: string): readonly Permission[] {
-    const role = this.#existingRole(name)
-    return name === root ? [everything] : role.keyPermission
+    const role = this.#requireRole(name)
+    return name === root ? [rootPermission] : role.keyPermission
   }
 
   addRole(name: string): void {
@@ -192,13 +197,13 @@ export class AuthStore {
   /** Users lose the role too. */
   deleteRole(name: string): void {
     if (this.isEnabled && name === root) throw new EtcdError('invalidAuthMgmt')
-    this.#existingRole(name)
+    this.#requireRole(name)
     this.#roles.delete(name)
     for (const [key, user] of this.#users) {
       if (!user.roles.includes(name)) continue
-      this.#users.set(key, { ...user, roles: user.roles.filter((each) => each !== name) })
+      this.#users.set(key, { ...user, roles: user.roles.filter((roleName) => roleName !== name) })
     }
-    this.#changed()
+    this.#bumpRevision()
   }
 
   /** Changes the type of a permission on the same keys, or adds one. */
@@ -206,21 +211,21 @@ export class AuthStore {
     if (permission === undefined) throw new EtcdError('permissionNotGiven')
     const { key, range_end } = permission
     if (!isGrantable(key, range_end)) throw new EtcdError('invalidAuthMgmt')
-    const role = this.#existingRole(name)
+    const role = this.#requireRole(name)
     // Only the first permission that begins at the key is looked at, as in etcd.
-    const first = role.keyPermission.findIndex((each) => Buffer.compare(each.key, key) >= 0)
-    const found = role.keyPermission[first]
-    const isSame = found?.key.equals(key) && found.range_end.equals(range_end)
-    const keyPermission = isSame
-      ? role.keyPermission.with(first, permission)
+    const position = role.keyPermission.findIndex((grant) => Buffer.compare(grant.key, key) >= 0)
+    const candidate = role.keyPermission[position]
+    const isSameRange = candidate?.key.equals(key) && candidate.range_end.equals(range_end)
+    const keyPermission = isSameRange
+      ? role.keyPermission.with(position, permission)
       : [...role.keyPermission, permission].sort((a, b) => Buffer.compare(a.key, b.key))
     this.#putRole({ ...role, keyPermission })
   }
 
   revokePermission(name: string, { key, end }: KeyInterval): void {
-    const role = this.#existingRole(name)
+    const role = this.#requireRole(name)
     const keyPermission = role.keyPermission.filter(
-      (each) => !(each.key.equals(key) && each.range_end.equals(end)),
+      (grant) => !(grant.key.equals(key) && grant.range_end.equals(end)),
     )
     if (keyPermission.length === role.keyPermission.length) {
       throw new EtcdError('permissionNotGranted')
@@ -229,71 +234,76 @@ export class AuthStore {
   }
 
   /** @throws EtcdError userEmpty, authOldRevision, permissionDenied */
-  check(who: Identity | undefined, access: Access, { key, end }: KeyInterval): void {
+  checkAccess(identity: Identity | undefined, access: Access, { key, end }: KeyInterval): void {
     if (!this.isEnabled) return
-    if (who === undefined) throw new EtcdError('userEmpty')
-    if (who.revision < this.revision) throw new EtcdError('authOldRevision')
-    const user = this.#users.get(who.user)
+    if (identity === undefined) throw new EtcdError('userEmpty')
+    if (identity.revision < this.revision) throw new EtcdError('authOldRevision')
+    const user = this.#users.get(identity.user)
     if (user?.roles.includes(root)) return
-    if (user === undefined || !this.#permittedTo(user, who.user)[access].cover(key, end)) {
+    if (
+      user === undefined ||
+      !this.#permittedKeysFor(user, identity.user)[access].covers(key, end)
+    ) {
       throw new EtcdError('permissionDenied')
     }
   }
 
   /** @throws EtcdError userEmpty, userNotFound, permissionDenied */
-  checkRoot(who: Identity | undefined): void {
+  checkRoot(identity: Identity | undefined): void {
     if (!this.isEnabled) return
-    if (who === undefined || who.user === '') throw new EtcdError('userEmpty')
-    if (!this.existingUser(who.user).roles.includes(root)) throw new EtcdError('permissionDenied')
+    if (identity === undefined || identity.user === '') throw new EtcdError('userEmpty')
+    if (!this.requireUser(identity.user).roles.includes(root))
+      throw new EtcdError('permissionDenied')
   }
 
   /** Everybody, while nobody is asked. */
-  isRoot(who: Identity | undefined): boolean {
-    return !this.isEnabled || (who !== undefined && this.hasRole(who.user, root))
+  isRoot(identity: Identity | undefined): boolean {
+    return !this.isEnabled || (identity !== undefined && this.hasRole(identity.user, root))
   }
 
   hasRole(name: string, role: string): boolean {
     return this.#users.get(name)?.roles.includes(role) ?? false
   }
 
-  existingUser(name: string): User {
+  requireUser(name: string): User {
     const user = this.#users.get(name)
     if (user === undefined) throw new EtcdError('userNotFound')
     return user
   }
 
-  #existingRole(name: string): Role {
+  #requireRole(name: string): Role {
     const role = this.#roles.get(name)
     if (role === undefined) throw new EtcdError('roleNotFound')
     return role
   }
 
-  #permittedTo(user: User, name: string): Readonly<Record<Access, PermittedKeys>> {
-    const known = this.#permitted.get(name)
-    if (known !== undefined) return known
-    const granted = user.roles.flatMap((role) => this.#roles.get(role)?.keyPermission ?? [])
-    const permitted = permittedKeys(granted)
-    this.#permitted.set(name, permitted)
-    return permitted
+  #permittedKeysFor(user: User, name: string): Readonly<Record<Access, PermittedKeys>> {
+    const cachedKeys = this.#permissionCache.get(name)
+    if (cachedKeys !== undefined) return cachedKeys
+    const permissions = user.roles.flatMap((role) => this.#roles.get(role)?.keyPermission ?? [])
+    const keys = buildPermittedKeys(permissions)
+    this.#permissionCache.set(name, keys)
+    return keys
   }
 
   #putUser(user: User): void {
     this.#users.set(user.name.toString(), user)
-    this.#changed()
+    this.#bumpRevision()
   }
 
   #putRole(role: Role): void {
     this.#roles.set(role.name.toString(), role)
-    this.#changed()
+    this.#bumpRevision()
   }
 
-  #changed(): void {
+  #bumpRevision(): void {
     this.revision++
-    this.#permitted.clear()
+    this.#permissionCache.clear()
   }
 }
 
-const byBytes = (a: string, b: string): number => Buffer.compare(Buffer.from(a), Buffer.from(b))
+const compareBytes = (a: string, b: string): number =>
+  Buffer.compare(Buffer.from(a), Buffer.from(b))
 
-const inOrder = <T extends { name: Buffer }>(named: ReadonlyMap<string, T>): T[] =>
-  [...named.values()].sort((a, b) => Buffer.compare(a.name, b.name))
+const sortedByName = <T extends { name: Buffer }>(recordsByName: ReadonlyMap<string, T>): T[] =>
+  [...recordsByName.values()].sort((a, b) => Buffer.compare(a.name, b.name))

@@ -19,26 +19,26 @@ export interface Identity {
 export interface Login {
   readonly user: string
   /** Chosen by the member that checked the password. */
-  readonly letters: string
+  readonly tokenPrefix: string
   /** Of the entry in the log. */
   readonly index: number
   readonly revision: number
 }
 
-export interface Tokens {
+export interface TokenProvider {
   /** What goes into the log with an authentication; empty when the token needs nothing there. */
-  letters(): string
+  generatePrefix(): string
   /** Every member remembers a login, in the order of the log. */
-  remember(login: Login): void
+  register(login: Login): void
   /** The token for the client that logged in. @throws TokenError */
   issue(login: Login): string
   /** Index that this member must have applied before it can tell whether the token is good. */
-  knownFrom(token: string): number
+  requiredIndex(token: string): number
   /** Undefined: no token of ours, or not any more. `revision`: of the auth store now. */
   identify(token: string, revision: number): Identity | undefined
   /** The user is gone or has another password. */
-  forget(user: string): void
-  forgetAll(): void
+  invalidateUser(user: string): void
+  invalidateAll(): void
 }
 
 /** A token cannot be made, or the setting that says how cannot be followed. */
@@ -50,67 +50,69 @@ export class TokenError extends Error {
 }
 
 const alphabet = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz'
-const letterCount = 16
+const prefixLength = 16
 
-export class SimpleTokens implements Tokens {
+export class SimpleTokens implements TokenProvider {
   readonly #clock: Pick<Clock, 'now'>
   readonly #random: Random
   readonly #ttlMs: number
   /** Those used last stand last, so those that end first stand first. */
-  readonly #byText = new Map<string, { user: string; endsMs: number }>()
+  readonly #entriesByToken = new Map<string, { user: string; expiresMs: number }>()
 
-  constructor(parts: { clock: Pick<Clock, 'now'>; random: Random }, ttlSeconds: number) {
-    this.#clock = parts.clock
-    this.#random = parts.random
+  constructor(deps: { clock: Pick<Clock, 'now'>; random: Random }, ttlSeconds: number) {
+    this.#clock = deps.clock
+    this.#random = deps.random
     this.#ttlMs = ttlSeconds * 1000
   }
 
-  letters(): string {
-    const next = () => alphabet[this.#random.below(alphabet.length)]
-    return Array.from({ length: letterCount }, next).join('')
+  generatePrefix(): string {
+    const randomLetter = () => alphabet[this.#random.below(alphabet.length)]
+    return Array.from({ length: prefixLength }, randomLetter).join('')
   }
 
-  remember(login: Login): void {
-    this.#sweep()
+  register(login: Login): void {
+    this.#removeExpired()
     this.#touch(this.issue(login), login.user)
   }
 
-  issue({ letters, index }: Login): string {
-    return `${letters}.${index}`
+  issue({ tokenPrefix, index }: Login): string {
+    return `${tokenPrefix}.${index}`
   }
 
-  knownFrom(token: string): number {
-    return Number(indexOf(token) ?? 0)
+  requiredIndex(token: string): number {
+    return Number(parseTokenIndex(token) ?? 0)
   }
 
   identify(token: string, revision: number): Identity | undefined {
-    const found = this.#byText.get(token)
-    if (found === undefined || found.endsMs <= this.#clock.now()) return undefined
-    this.#touch(token, found.user)
-    return { user: found.user, revision }
+    const entry = this.#entriesByToken.get(token)
+    if (entry === undefined || entry.expiresMs <= this.#clock.now()) return undefined
+    this.#touch(token, entry.user)
+    return { user: entry.user, revision }
   }
 
-  forget(user: string): void {
-    for (const [text, token] of this.#byText) if (token.user === user) this.#byText.delete(text)
+  invalidateUser(user: string): void {
+    for (const [text, token] of this.#entriesByToken)
+      if (token.user === user) this.#entriesByToken.delete(text)
   }
 
-  forgetAll(): void {
-    this.#byText.clear()
+  invalidateAll(): void {
+    this.#entriesByToken.clear()
   }
 
   #touch(text: string, user: string): void {
-    this.#byText.delete(text)
-    this.#byText.set(text, { user, endsMs: this.#clock.now() + this.#ttlMs })
+    this.#entriesByToken.delete(text)
+    this.#entriesByToken.set(text, { user, expiresMs: this.#clock.now() + this.#ttlMs })
   }
 
-  #sweep(): void {
+  #removeExpired(): void {
     const now = this.#clock.now()
-    for (const [text, { endsMs }] of this.#byText) {
-      if (endsMs > now) return
-      this.#byText.delete(text)
+    for (const [text, { expiresMs }] of this.#entriesByToken) {
+      if (expiresMs > now) return
+      this.#entriesByToken.delete(text)
     }
   }
 }
 
 /** Two parts only, the second an index that a log can reach. */
-const indexOf = (token: string): string | undefined => /^[^.]*\.(\d{1,16})$/.exec(token)?.[1]
+const parseTokenIndex = (token: string): string | undefined =>
+  /^[^.]*\.(\d{1,16})$/.exec(token)?.[1]

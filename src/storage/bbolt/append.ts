@@ -11,15 +11,15 @@ import type { FileHandle, Files } from '../../platform/files.js'
 import { PageBuilder } from './builder.js'
 import { readEdge } from './edge.js'
 import { type Meta, writeMeta } from './meta.js'
-import { PageFile } from './pages.js'
-import { type LiveMeta, listBuckets, liveMeta } from './reader.js'
+import { PageFile } from './page-file.js'
+import { type ActiveMeta, listBuckets, readActiveMeta } from './reader.js'
 import { PageSet } from './walk.js'
 import { type Bucket, type WriteOptions, writePages } from './writer.js'
 
 interface AppendOptions extends Pick<WriteOptions, 'pause' | 'syncBytes'> {
   files: Files
   /** The bucket of which only new items are given. */
-  growing: string
+  appendedBucket: string
 }
 
 /**
@@ -29,24 +29,31 @@ interface AppendOptions extends Pick<WriteOptions, 'pause' | 'syncBytes'> {
 export async function appendDatabase(
   file: string,
   buckets: readonly Bucket[],
-  { files, growing, ...pace }: AppendOptions,
+  { files, appendedBucket, ...writeOptions }: AppendOptions,
 ): Promise<{ sizeBytes: number }> {
   await using handle = await files.open(file, 'write')
-  const live = await liveMeta(file, handle)
-  const edge = await edgeOf(new PageFile(file, handle, live, { reusesMemory: false }), growing)
-  const builder = new PageBuilder(live.pageSizeBytes, live.highWaterMark)
-  const added = buckets.map((each) => (each.name === growing ? { ...each, ...edge } : each))
-  const sizeBytes = await writePages(handle, builder, added, pace)
+  const activeMeta = await readActiveMeta(file, handle)
+  const edge = await readBucketEdge(
+    new PageFile(file, handle, activeMeta, { reusesMemory: false }),
+    appendedBucket,
+  )
+  const builder = new PageBuilder(activeMeta.pageSizeBytes, activeMeta.highWaterMark)
+  const bucketsToWrite = buckets.map((bucket) =>
+    bucket.name === appendedBucket ? { ...bucket, ...edge } : bucket,
+  )
+  const sizeBytes = await writePages(handle, builder, bucketsToWrite, writeOptions)
   await handle.sync()
-  await writeNextMeta(handle, live, builder.meta)
+  await writeNextMeta(handle, activeMeta, builder.meta)
   await handle.sync()
   return { sizeBytes }
 }
 
 /** Nothing for a bucket that is not there: then it begins with the new items. */
-async function edgeOf(pages: PageFile, name: string): Promise<Pick<Bucket, 'edge'>> {
-  const walk = { reached: new PageSet(pages.meta.highWaterMark) }
-  const bucket = (await listBuckets(pages, walk)).find((each) => each.name.toString() === name)
+async function readBucketEdge(pages: PageFile, name: string): Promise<Pick<Bucket, 'edge'>> {
+  const walkOptions = { visitedPages: new PageSet(pages.meta.highWaterMark) }
+  const bucket = (await listBuckets(pages, walkOptions)).find(
+    (entry) => entry.name.toString() === name,
+  )
   return bucket === undefined ? {} : { edge: await readEdge(pages, bucket) }
 }
 
@@ -54,11 +61,15 @@ async function edgeOf(pages: PageFile, name: string): Promise<Pick<Bucket, 'edge
  * bbolt writes its next meta to page 0 when the transaction id is even, else to page 1, and trusts
  * that the one which counts is on the other. So the id has to fit the page.
  */
-async function writeNextMeta(handle: FileHandle, live: LiveMeta, meta: Meta): Promise<void> {
-  const id = 1 - live.page
-  const next = live.txid + 1n
-  const txid = next % 2n === BigInt(id) ? next : next + 1n
-  const page = Buffer.alloc(live.pageSizeBytes)
-  writeMeta(page, id, { ...meta, txid })
-  await handle.write([page], id * live.pageSizeBytes)
+async function writeNextMeta(
+  handle: FileHandle,
+  activeMeta: ActiveMeta,
+  meta: Meta,
+): Promise<void> {
+  const pageId = 1 - activeMeta.page
+  const nextTxid = activeMeta.txid + 1n
+  const txid = nextTxid % 2n === BigInt(pageId) ? nextTxid : nextTxid + 1n
+  const page = Buffer.alloc(activeMeta.pageSizeBytes)
+  writeMeta(page, pageId, { ...meta, txid })
+  await handle.write([page], pageId * activeMeta.pageSizeBytes)
 }

@@ -2,13 +2,13 @@
 // `ready`, in file order from page 2 on; whoever drives the builder takes them from there.
 import assert from 'node:assert'
 import type { TreeEdge } from './edge.js'
-import { PageIds, type PlannedPage, type PlannedTree, TreeLayout } from './layout.js'
+import { PageIdAllocator, type PlannedPage, type PlannedTree, TreeLayout } from './layout.js'
 import type { Leaf } from './leaf.js'
-import { isPageSize, type Meta } from './meta.js'
+import { isValidPageSize, type Meta } from './meta.js'
 import {
   bucketFlag,
   bucketHeaderSize,
-  type Child,
+  type ChildRef,
   type Item,
   keySizeMax,
   pageFlag,
@@ -16,39 +16,39 @@ import {
   recordSize,
   valueSizeMax,
   writeBranchChildren,
-  writeId,
   writeLeafItems,
   writePageHeader,
+  writePageId,
 } from './page.js'
-import { type Key, keyOf, order } from './walk.js'
+import { compareKeySlices, type KeySlice, leafKeySlice } from './walk.js'
 
 /** Large enough that a write is worth its call, small enough to fill in well under 10 ms. */
 const chunkSizeBytes = 256 * 1024
 
 export class PageBuilder {
   readonly #pageSizeBytes: number
-  readonly #ids: PageIds
-  readonly #chunks: Chunks
+  readonly #ids: PageIdAllocator
+  readonly #chunks: ChunkAllocator
   readonly #root: TreeBuilder
   #bucket: { name: Buffer; tree: TreeBuilder } | undefined
   #meta: Meta | undefined
 
   /** `firstId`: of the first page that is made; those before it are there. */
   constructor(pageSizeBytes: number, firstId?: number) {
-    assert(isPageSize(pageSizeBytes), `page size ${pageSizeBytes}`)
+    assert(isValidPageSize(pageSizeBytes), `page size ${pageSizeBytes}`)
     this.#pageSizeBytes = pageSizeBytes
-    this.#ids = new PageIds(firstId)
+    this.#ids = new PageIdAllocator(firstId)
     this.startBytes = this.#ids.next * pageSizeBytes
-    this.#chunks = new Chunks(pageSizeBytes)
-    this.#root = this.#tree(bucketFlag)
+    this.#chunks = new ChunkAllocator(pageSizeBytes)
+    this.#root = this.#createTree(bucketFlag)
   }
 
   /** Where the first page that is made stands in the file. */
   readonly startBytes: number
 
   /** Chunks of whole pages that are finished; to be taken out by the caller. */
-  get ready(): Buffer[] {
-    return this.#chunks.ready
+  get readyChunks(): Buffer[] {
+    return this.#chunks.readyChunks
   }
 
   /** Takes back memory of a chunk that nobody looks at any more. */
@@ -65,7 +65,7 @@ export class PageBuilder {
   /** Begins the next bucket; names must rise. With an edge, items come behind those it has. */
   beginBucket(name: string, edge?: TreeEdge): void {
     assert(this.#bucket === undefined, 'endBucket() comes first')
-    this.#bucket = { name: Buffer.from(name), tree: this.#tree(0, edge) }
+    this.#bucket = { name: Buffer.from(name), tree: this.#createTree(0, edge) }
   }
 
   add(item: Item): void {
@@ -80,8 +80,8 @@ export class PageBuilder {
   }
 
   /** What was added may be gone after this. */
-  keep(): void {
-    this.#bucket?.tree.keep()
+  copyPending(): void {
+    this.#bucket?.tree.copyPending()
   }
 
   endBucket(): void {
@@ -98,10 +98,10 @@ export class PageBuilder {
     this.#chunks.flush()
   }
 
-  #tree(flags: number, edge?: TreeEdge): TreeBuilder {
-    const layout = (onPage: (page: PlannedPage) => void) =>
+  #createTree(flags: number, edge?: TreeEdge): TreeBuilder {
+    const createLayout = (onPage: (page: PlannedPage) => void) =>
       new TreeLayout(this.#pageSizeBytes, this.#ids, onPage)
-    return new TreeBuilder(layout, this.#chunks, { flags, edge })
+    return new TreeBuilder(createLayout, this.#chunks, { flags, edge })
   }
 }
 
@@ -111,74 +111,74 @@ export function newMeta(pageSizeBytes: number, root: number, highWaterMark: numb
 }
 
 class TreeBuilder {
-  readonly #chunks: Chunks
+  readonly #chunks: ChunkAllocator
   readonly #layout: TreeLayout
   readonly #flags: number
   /** Items that have no page yet. */
   #sizes: number[] = []
-  #pieces: Uint8Array[] = []
+  #buffers: Uint8Array[] = []
   /** For each level, its pages that have no parent yet. */
-  readonly #pages: Child[][] = []
-  #lastKey = whole(Buffer.alloc(0))
+  readonly #unlinkedPages: ChildRef[][] = []
+  #lastKey = toKeySlice(Buffer.alloc(0))
   /** Of the tree that is in the file; undefined once something was added to it. */
   #edge: TreeEdge | undefined
 
   constructor(
-    layout: (onPage: (page: PlannedPage) => void) => TreeLayout,
-    chunks: Chunks,
+    createLayout: (onPage: (page: PlannedPage) => void) => TreeLayout,
+    chunks: ChunkAllocator,
     { flags, edge }: { flags: number; edge: TreeEdge | undefined },
   ) {
     this.#chunks = chunks
     this.#flags = flags
     this.#edge = edge
-    this.#layout = layout((page) => this.#write(page))
+    this.#layout = createLayout((page) => this.#write(page))
   }
 
   add(item: Item): void {
     const { key, value } = item
-    this.#rise(whole(key))
-    this.#place(key.length, value.length)
-    this.#pieces.push(key, value)
+    this.#advanceKey(toKeySlice(key))
+    this.#reserveItem(key.length, value.length)
+    this.#buffers.push(key, value)
   }
 
   /** Its keys rise, as the reader has seen; so only the first one is compared. */
   addLeaf(leaf: Leaf): void {
     if (leaf.count === 0) return
-    if (leaf.packed() === undefined) {
+    if (leaf.packedBytes() === undefined) {
       for (const item of leaf) this.add(item)
       return
     }
-    this.#rise(keyOf(leaf, 0))
-    this.#lastKey = keyOf(leaf, leaf.count - 1)
+    this.#advanceKey(leafKeySlice(leaf, 0))
+    this.#lastKey = leafKeySlice(leaf, leaf.count - 1)
     // What stands together in both leaves is copied together.
     let from = leaf.keyStart(0)
     let end = from
-    for (let at = 0; at < leaf.count; at++) {
-      const keySize = leaf.keySize(at)
-      const valueSize = leaf.valueSize(at)
-      if (end > from && !this.#layout.hasRoom(keySize, valueSize)) {
-        this.#pieces.push(leaf.bytes.subarray(from, end))
+    for (let index = 0; index < leaf.count; index++) {
+      const keySize = leaf.keySize(index)
+      const valueSize = leaf.valueSize(index)
+      if (end > from && !this.#layout.fitsInLeaf(keySize, valueSize)) {
+        this.#buffers.push(leaf.bytes.subarray(from, end))
         from = end
       }
-      this.#place(keySize, valueSize)
+      this.#reserveItem(keySize, valueSize)
       end += keySize + valueSize
     }
-    this.#pieces.push(leaf.bytes.subarray(from, end))
+    this.#buffers.push(leaf.bytes.subarray(from, end))
   }
 
-  keep(): void {
-    this.#pieces = [Buffer.concat(this.#pieces)]
+  copyPending(): void {
+    this.#buffers = [Buffer.concat(this.#buffers)]
     const { bytes, start, end } = this.#lastKey
-    this.#lastKey = whole(Buffer.from(bytes.subarray(start, end)))
+    this.#lastKey = toKeySlice(Buffer.from(bytes.subarray(start, end)))
   }
 
-  #rise(key: Key): void {
-    if (this.#edge !== undefined) this.#goOnFrom(this.#edge)
-    assert(order(this.#lastKey, key) < 0, 'keys must rise')
+  #advanceKey(key: KeySlice): void {
+    if (this.#edge !== undefined) this.#resumeFrom(this.#edge)
+    assert(compareKeySlices(this.#lastKey, key) < 0, 'keys must rise')
     this.#lastKey = key
   }
 
-  #place(keySize: number, valueSize: number): void {
+  #reserveItem(keySize: number, valueSize: number): void {
     // Not assert() itself: it would have the text made for every item.
     if (keySize === 0 || keySize > keySizeMax) assert.fail(`key of ${keySize} bytes`)
     if (valueSize > valueSizeMax) assert.fail(`value of ${valueSize} bytes`)
@@ -192,22 +192,22 @@ class TreeBuilder {
     return tree.root
   }
 
-  #goOnFrom({ kept, items, lastKey }: TreeEdge): void {
+  #resumeFrom({ retainedChildren, items, lastKey }: TreeEdge): void {
     this.#edge = undefined
-    for (let level = kept.length; level > 0; level--) {
-      for (const child of kept[level - 1] ?? []) {
+    for (let level = retainedChildren.length; level > 0; level--) {
+      for (const child of retainedChildren[level - 1] ?? []) {
         this.#pagesAt(level - 1).push(child)
-        this.#layout.keep(level, child.key.length)
+        this.#layout.addExistingChild(level, child.key.length)
       }
     }
     for (const item of items) this.add(item)
-    this.#lastKey = whole(lastKey)
+    this.#lastKey = toKeySlice(lastKey)
   }
 
   endAsBucketValue(): Buffer {
     if (this.#edge !== undefined) return this.#edge.value
     const tree = this.#layout.end({ mayInline: true })
-    return 'root' in tree ? bucketHeader(tree.root) : this.#inlineBucket(tree)
+    return 'root' in tree ? encodeBucketHeader(tree.root) : this.#inlineBucket(tree)
   }
 
   #inlineBucket({ inlineSizeBytes }: PlannedTree & { inlineSizeBytes: number }): Buffer {
@@ -219,12 +219,12 @@ class TreeBuilder {
       count: this.#sizes.length / 2,
       overflow: 0,
     })
-    writeLeafItems(page, { sizes: this.#sizes, pieces: this.#pieces }, this.#flags)
+    writeLeafItems(page, { sizes: this.#sizes, buffers: this.#buffers }, this.#flags)
     return value
   }
 
   #write({ level, id, pages, count }: PlannedPage): void {
-    const page = this.#chunks.block(pages)
+    const page = this.#chunks.allocateBlock(pages)
     const flags = level === 0 ? pageFlag.leaf : pageFlag.branch
     writePageHeader(page, { id, flags, count, overflow: pages - 1 })
     const firstKey =
@@ -234,11 +234,11 @@ class TreeBuilder {
   }
 
   #writeLeaf(page: Buffer, count: number): Uint8Array {
-    const [sizes, pieces] = [this.#sizes, this.#pieces]
+    const [sizes, buffers] = [this.#sizes, this.#buffers]
     assert(sizes.length === 2 * count, `leaf of ${sizes.length / 2} items, planned ${count}`)
-    writeLeafItems(page, { sizes, pieces }, this.#flags)
+    writeLeafItems(page, { sizes, buffers }, this.#flags)
     this.#sizes = []
-    this.#pieces = []
+    this.#buffers = []
     const from = pageHeaderSize + recordSize * count
     return page.subarray(from, from + (sizes[0] ?? 0))
   }
@@ -250,27 +250,28 @@ class TreeBuilder {
     return children[0]?.key ?? Buffer.alloc(0)
   }
 
-  #pagesAt(level: number): Child[] {
-    for (let at = this.#pages.length; at <= level; at++) this.#pages.push([])
-    return this.#pages[level] ?? []
+  #pagesAt(level: number): ChildRef[] {
+    for (let index = this.#unlinkedPages.length; index <= level; index++)
+      this.#unlinkedPages.push([])
+    return this.#unlinkedPages[level] ?? []
   }
 }
 
-const whole = (bytes: Uint8Array): Key => ({ bytes, start: 0, end: bytes.length })
+const toKeySlice = (bytes: Uint8Array): KeySlice => ({ bytes, start: 0, end: bytes.length })
 
-function bucketHeader(root: number): Buffer {
+function encodeBucketHeader(root: number): Buffer {
   const value = Buffer.alloc(bucketHeaderSize)
-  writeId(value, root, 0)
+  writePageId(value, root, 0)
   return value
 }
 
 /** Memory for pages, handed out in file order, with whatever was in it before. */
-class Chunks {
-  readonly ready: Buffer[] = []
+class ChunkAllocator {
+  readonly readyChunks: Buffer[] = []
   readonly #pageSizeBytes: number
   #chunk: Buffer = Buffer.alloc(0)
-  #used = 0
-  readonly #spare: Buffer[] = []
+  #usedBytes = 0
+  readonly #freeChunks: Buffer[] = []
 
   constructor(pageSizeBytes: number) {
     this.#pageSizeBytes = pageSizeBytes
@@ -278,27 +279,27 @@ class Chunks {
 
   reuse(chunk: Buffer): void {
     // A chunk that was cut short or is for one large block is not worth keeping.
-    if (chunk.length === chunkSizeBytes) this.#spare.push(chunk)
+    if (chunk.length === chunkSizeBytes) this.#freeChunks.push(chunk)
   }
 
-  block(pages: number): Buffer {
-    const size = pages * this.#pageSizeBytes
-    if (this.#used + size > this.#chunk.length) {
+  allocateBlock(pageCount: number): Buffer {
+    const size = pageCount * this.#pageSizeBytes
+    if (this.#usedBytes + size > this.#chunk.length) {
       this.flush()
-      this.#chunk = this.#fresh(Math.max(size, chunkSizeBytes))
+      this.#chunk = this.#allocateChunk(Math.max(size, chunkSizeBytes))
     }
-    this.#used += size
-    return this.#chunk.subarray(this.#used - size, this.#used)
+    this.#usedBytes += size
+    return this.#chunk.subarray(this.#usedBytes - size, this.#usedBytes)
   }
 
   flush(): void {
-    if (this.#used > 0) this.ready.push(this.#chunk.subarray(0, this.#used))
+    if (this.#usedBytes > 0) this.readyChunks.push(this.#chunk.subarray(0, this.#usedBytes))
     this.#chunk = Buffer.alloc(0)
-    this.#used = 0
+    this.#usedBytes = 0
   }
 
-  #fresh(size: number): Buffer {
-    const spare = size === chunkSizeBytes ? this.#spare.pop() : undefined
+  #allocateChunk(size: number): Buffer {
+    const spare = size === chunkSizeBytes ? this.#freeChunks.pop() : undefined
     return spare ?? Buffer.allocUnsafeSlow(size)
   }
 }

@@ -25,23 +25,23 @@ export interface PlannedPage {
 export type PlannedTree = { root: number } | { inlineSizeBytes: number }
 
 /** Hands out page ids for one file. The first two pages are the metas. */
-export class PageIds {
+export class PageIdAllocator {
   next: number
 
   constructor(first = 2) {
     this.next = first
   }
 
-  take(pages: number): number {
+  allocate(pageCount: number): number {
     const id = this.next
-    this.next += pages
+    this.next += pageCount
     return id
   }
 }
 
 export class TreeLayout {
   readonly #pageSizeBytes: number
-  readonly #ids: PageIds
+  readonly #ids: PageIdAllocator
   readonly #onPage: (page: PlannedPage) => void
   readonly #branches: BranchLevel[] = []
   #leafSizeBytes = pageHeaderSize
@@ -49,26 +49,26 @@ export class TreeLayout {
   #leafKeySize = 0
   #lastId = 0
 
-  constructor(pageSizeBytes: number, ids: PageIds, onPage: (page: PlannedPage) => void) {
+  constructor(pageSizeBytes: number, ids: PageIdAllocator, onPage: (page: PlannedPage) => void) {
     this.#pageSizeBytes = pageSizeBytes
     this.#ids = ids
     this.#onPage = onPage
   }
 
   /** The next child of `level` is in the file already. Before all items, highest level first. */
-  keep(level: number, keySize: number): void {
+  addExistingChild(level: number, keySize: number): void {
     this.#addChild(level, keySize)
   }
 
   /** False: the next item, if it is of this size, begins a leaf. */
-  hasRoom(keySize: number, valueSize: number): boolean {
+  fitsInLeaf(keySize: number, valueSize: number): boolean {
     const size = recordSize + keySize + valueSize
     return this.#leafCount > 0 && this.#leafSizeBytes + size <= this.#pageSizeBytes
   }
 
   /** The next item's sizes. May decide pages, none of which holds this item. */
   add(keySize: number, valueSize: number): void {
-    if (this.#leafCount > 0 && !this.hasRoom(keySize, valueSize)) this.#endLeaf()
+    if (this.#leafCount > 0 && !this.fitsInLeaf(keySize, valueSize)) this.#endLeaf()
     if (this.#leafCount === 0) this.#leafKeySize = keySize
     this.#leafCount++
     this.#leafSizeBytes += recordSize + keySize + valueSize
@@ -80,16 +80,18 @@ export class TreeLayout {
     if (options.mayInline && isSmall) return { inlineSizeBytes: this.#leafSizeBytes }
     if (this.#leafCount > 0 || this.#branches.length === 0) this.#endLeaf()
     // Ending a level may begin the one above it: the list grows while it is walked.
-    for (let at = 0; at < this.#branches.length; at++) {
-      const level = this.#branches[at]
+    for (let index = 0; index < this.#branches.length; index++) {
+      const level = this.#branches[index]
       if (level === undefined || level.isOnlyChild) break
-      level.end((count, sizeBytes, keySize) => this.#endBranch(at + 1, count, sizeBytes, keySize))
+      level.end((count, sizeBytes, keySize) =>
+        this.#endBranch(index + 1, count, sizeBytes, keySize),
+      )
     }
     return { root: this.#lastId }
   }
 
   #endLeaf(): void {
-    this.#place(0, this.#leafCount, this.#leafSizeBytes)
+    this.#emitPage(0, this.#leafCount, this.#leafSizeBytes)
     const keySize = this.#leafKeySize
     this.#leafCount = 0
     this.#leafSizeBytes = pageHeaderSize
@@ -97,22 +99,22 @@ export class TreeLayout {
   }
 
   #endBranch(level: number, count: number, sizeBytes: number, keySize: number): void {
-    this.#place(level, count, sizeBytes)
+    this.#emitPage(level, count, sizeBytes)
     this.#addChild(level + 1, keySize)
   }
 
   #addChild(level: number, keySize: number): void {
-    for (let at = this.#branches.length; at < level; at++) {
+    for (let index = this.#branches.length; index < level; index++) {
       this.#branches.push(new BranchLevel(this.#pageSizeBytes))
     }
     this.#branches[level - 1]?.add(keySize, (...page) => this.#endBranch(level, ...page))
   }
 
-  #place(level: number, count: number, sizeBytes: number): void {
-    const pages = Math.ceil(sizeBytes / this.#pageSizeBytes)
-    const id = this.#ids.take(pages)
+  #emitPage(level: number, count: number, sizeBytes: number): void {
+    const pageCount = Math.ceil(sizeBytes / this.#pageSizeBytes)
+    const id = this.#ids.allocate(pageCount)
     this.#lastId = id
-    this.#onPage({ level, id, pages, count })
+    this.#onPage({ level, id, pages: pageCount, count })
   }
 }
 
@@ -123,8 +125,8 @@ type OnBranch = (count: number, sizeBytes: number, keySize: number) => void
 class BranchLevel {
   readonly #pageSizeBytes: number
   /** A full group that waits. Invariant: while it waits, #open holds exactly one child. */
-  #full: number[] | undefined
-  #open: number[] = []
+  #fullGroup: number[] | undefined
+  #openGroup: number[] = []
   #openSizeBytes = pageHeaderSize
   #isFirst = true
 
@@ -134,39 +136,39 @@ class BranchLevel {
 
   /** The level has one child altogether: that child is the root and the level is not needed. */
   get isOnlyChild(): boolean {
-    return this.#isFirst && this.#full === undefined && this.#open.length === 1
+    return this.#isFirst && this.#fullGroup === undefined && this.#openGroup.length === 1
   }
 
   add(keySize: number, onBranch: OnBranch): void {
     const size = recordSize + keySize
-    if (this.#open.length >= 2 && this.#openSizeBytes + size > this.#pageSizeBytes) {
-      this.#full = this.#open
-      this.#open = []
+    if (this.#openGroup.length >= 2 && this.#openSizeBytes + size > this.#pageSizeBytes) {
+      this.#fullGroup = this.#openGroup
+      this.#openGroup = []
       this.#openSizeBytes = pageHeaderSize
     }
-    this.#open.push(keySize)
+    this.#openGroup.push(keySize)
     this.#openSizeBytes += size
-    if (this.#open.length === 2 && this.#full !== undefined) {
-      const full = this.#full
-      this.#full = undefined
-      this.#tell(full, onBranch)
+    if (this.#openGroup.length === 2 && this.#fullGroup !== undefined) {
+      const fullGroup = this.#fullGroup
+      this.#fullGroup = undefined
+      this.#emitBranch(fullGroup, onBranch)
     }
   }
 
   end(onBranch: OnBranch): void {
-    const full = this.#full
-    const last = this.#open[0]
-    if (full === undefined || last === undefined) {
-      this.#tell(this.#open, onBranch)
-    } else if (full.length === 2) {
-      this.#tell([...full, last], onBranch)
+    const fullGroup = this.#fullGroup
+    const lastChild = this.#openGroup[0]
+    if (fullGroup === undefined || lastChild === undefined) {
+      this.#emitBranch(this.#openGroup, onBranch)
+    } else if (fullGroup.length === 2) {
+      this.#emitBranch([...fullGroup, lastChild], onBranch)
     } else {
-      this.#tell(full.slice(0, -1), onBranch)
-      this.#tell([...full.slice(-1), last], onBranch)
+      this.#emitBranch(fullGroup.slice(0, -1), onBranch)
+      this.#emitBranch([...fullGroup.slice(-1), lastChild], onBranch)
     }
   }
 
-  #tell(group: readonly number[], onBranch: OnBranch): void {
+  #emitBranch(group: readonly number[], onBranch: OnBranch): void {
     this.#isFirst = false
     const sizeBytes = group.reduce((sum, keySize) => sum + recordSize + keySize, pageHeaderSize)
     onBranch(group.length, sizeBytes, group[0] ?? 0)

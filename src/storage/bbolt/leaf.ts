@@ -4,9 +4,13 @@ import type { CorruptionError } from '../errors.js'
 import { bucketFlag, pageHeaderSize, recordSize } from './page.js'
 
 /** Makes the error for the byte `offset` of the file. */
-export type Fail = (offset: number, expected: string, found: string) => CorruptionError
+export type CorruptionErrorFactory = (
+  offset: number,
+  expected: string,
+  found: string,
+) => CorruptionError
 
-interface LeafOrigin {
+interface LeafLocation {
   /** Page header first; exactly as long as the block or the inline bucket. */
   readonly data: Buffer
   readonly count: number
@@ -24,11 +28,11 @@ export class Leaf implements Iterable<{ key: Buffer; value: Buffer }> {
   /** Where the last value ends; 0 when the items do not follow one another without gaps. */
   readonly #packedEnd: number
 
-  constructor(origin: LeafOrigin, fail: Fail) {
-    this.count = origin.count
-    this.bytes = origin.data
-    this.#offset = origin.offset
-    this.#packedEnd = this.#check(origin.holdsBuckets, fail)
+  constructor(location: LeafLocation, corruptionError: CorruptionErrorFactory) {
+    this.count = location.count
+    this.bytes = location.data
+    this.#offset = location.offset
+    this.#packedEnd = this.#validate(location.holdsBuckets, corruptionError)
   }
 
   key(index: number): Buffer {
@@ -47,8 +51,8 @@ export class Leaf implements Iterable<{ key: Buffer; value: Buffer }> {
   // Where the item stands in `bytes`, for those who can do without a view.
 
   keyStart(index: number): number {
-    const record = pageHeaderSize + recordSize * index
-    return record + this.bytes.readUInt32LE(record + 4)
+    const recordOffset = pageHeaderSize + recordSize * index
+    return recordOffset + this.bytes.readUInt32LE(recordOffset + 4)
   }
 
   keySize(index: number): number {
@@ -71,7 +75,7 @@ export class Leaf implements Iterable<{ key: Buffer; value: Buffer }> {
    * All keys and values, one after the other in order, when they stand in the page exactly so, as
    * every known writer puts them. Sparing a view per item, this is the fast way to hash them.
    */
-  packed(): Buffer | undefined {
+  packedBytes(): Buffer | undefined {
     const start = pageHeaderSize + recordSize * this.count
     return this.#packedEnd < start ? undefined : this.bytes.subarray(start, this.#packedEnd)
   }
@@ -82,46 +86,64 @@ export class Leaf implements Iterable<{ key: Buffer; value: Buffer }> {
     }
   }
 
-  #check(holdsBuckets: boolean, fail: Fail): number {
+  #validate(holdsBuckets: boolean, corruptionError: CorruptionErrorFactory): number {
     const data = this.bytes
     const recordsEnd = pageHeaderSize + recordSize * this.count
     if (recordsEnd > data.length) {
       const expected = `elements within ${data.length} bytes`
-      throw fail(this.#offset + 10, expected, `${this.count} elements`)
+      throw corruptionError(this.#offset + 10, expected, `${this.count} elements`)
     }
     const flags = holdsBuckets ? bucketFlag : 0
     let packedEnd = recordsEnd
-    let before = 0
-    let beforeSize = 0
-    for (let record = pageHeaderSize; record < recordsEnd; record += recordSize) {
-      const foundFlags = data.readUInt32LE(record)
-      const keySize = data.readUInt32LE(record + 8)
-      const start = record + data.readUInt32LE(record + 4)
-      const end = start + keySize + data.readUInt32LE(record + 12)
+    let previousStart = 0
+    let previousSize = 0
+    for (let recordOffset = pageHeaderSize; recordOffset < recordsEnd; recordOffset += recordSize) {
+      const foundFlags = data.readUInt32LE(recordOffset)
+      const keySize = data.readUInt32LE(recordOffset + 8)
+      const start = recordOffset + data.readUInt32LE(recordOffset + 4)
+      const end = start + keySize + data.readUInt32LE(recordOffset + 12)
       if (foundFlags !== flags) {
-        throw fail(this.#offset + record, `leaf flags ${flags}`, `leaf flags ${foundFlags}`)
+        throw corruptionError(
+          this.#offset + recordOffset,
+          `leaf flags ${flags}`,
+          `leaf flags ${foundFlags}`,
+        )
       }
       if (start < recordsEnd || end > data.length || keySize === 0) {
         const expected = `a key and a value between ${recordsEnd} and ${data.length} in the page`
-        throw fail(this.#offset + record, expected, `key of ${keySize} from ${start} to ${end}`)
+        throw corruptionError(
+          this.#offset + recordOffset,
+          expected,
+          `key of ${keySize} from ${start} to ${end}`,
+        )
       }
-      if (beforeSize > 0 && !rises(data, before, beforeSize, start, keySize)) {
-        throw fail(this.#offset + start, 'a key above the one before', 'a lower or equal key')
+      if (previousSize > 0 && !isAscending(data, previousStart, previousSize, start, keySize)) {
+        throw corruptionError(
+          this.#offset + start,
+          'a key above the one before',
+          'a lower or equal key',
+        )
       }
       packedEnd = start === packedEnd ? end : 0
-      before = start
-      beforeSize = keySize
+      previousStart = start
+      previousSize = keySize
     }
     return packedEnd
   }
 }
 
 /** Compares two keys in place: a view for each would cost more than all the rest. */
-function rises(data: Buffer, before: number, beforeSize: number, after: number, afterSize: number) {
-  const common = Math.min(beforeSize, afterSize)
-  for (let at = 0; at < common; at++) {
-    const difference = (data[after + at] ?? 0) - (data[before + at] ?? 0)
+function isAscending(
+  data: Buffer,
+  previousStart: number,
+  previousSize: number,
+  nextStart: number,
+  nextSize: number,
+) {
+  const commonLength = Math.min(previousSize, nextSize)
+  for (let index = 0; index < commonLength; index++) {
+    const difference = (data[nextStart + index] ?? 0) - (data[previousStart + index] ?? 0)
     if (difference !== 0) return difference > 0
   }
-  return afterSize > beforeSize
+  return nextSize > previousSize
 }

@@ -10,9 +10,9 @@ import {
   pageHeaderSize,
   pageSizeMax,
   pageSizeMin,
-  readId,
-  writeId,
+  readPageId,
   writePageHeader,
+  writePageId,
 } from './page.js'
 
 export interface Meta {
@@ -40,20 +40,20 @@ export function writeMeta(page: Buffer, id: number, meta: Meta): void {
   page.writeUInt32LE(magic, 16)
   page.writeUInt32LE(version, 20)
   page.writeUInt32LE(meta.pageSizeBytes, 24)
-  writeId(page, meta.root, 32)
+  writePageId(page, meta.root, 32)
   page.writeBigUInt64LE(meta.freelist === undefined ? noFreelist : BigInt(meta.freelist), 48)
-  writeId(page, meta.highWaterMark, 56)
+  writePageId(page, meta.highWaterMark, 56)
   page.writeBigUInt64LE(meta.txid, 64)
   page.writeBigUInt64LE(fnv1a64(page.subarray(pageHeaderSize, checksumOffset)), checksumOffset)
 }
 
-export type MetaReading =
+export type MetaReadResult =
   | { meta: Meta }
   /** Why the bytes are no meta; `offset` counts from the start of the page. */
   | { offset: number; expected: string; found: string }
 
 /** Reads a meta from the first `metaSize` bytes of a page. */
-export function readMeta(page: Buffer): MetaReading {
+export function readMeta(page: Buffer): MetaReadResult {
   const foundMagic = page.readUInt32LE(16)
   if (foundMagic === swappedMagic) {
     return {
@@ -62,34 +62,40 @@ export function readMeta(page: Buffer): MetaReading {
       found: 'a database written on a big-endian machine',
     }
   }
-  if (foundMagic !== magic) return wrong(16, hex(magic, 8), hex(foundMagic, 8), 'magic')
+  if (foundMagic !== magic) return invalidMeta(16, hex(magic, 8), hex(foundMagic, 8), 'magic')
   const foundVersion = page.readUInt32LE(20)
-  if (foundVersion !== version) return wrong(20, `${version}`, `${foundVersion}`, 'version')
-  const sum = page.readBigUInt64LE(checksumOffset)
+  if (foundVersion !== version) return invalidMeta(20, `${version}`, `${foundVersion}`, 'version')
+  const storedChecksum = page.readBigUInt64LE(checksumOffset)
   const expected = fnv1a64(page.subarray(pageHeaderSize, checksumOffset))
-  if (sum !== expected) return wrong(72, hex(expected, 16), hex(sum, 16), 'meta checksum')
+  if (storedChecksum !== expected)
+    return invalidMeta(72, hex(expected, 16), hex(storedChecksum, 16), 'meta checksum')
   const pageSizeBytes = page.readUInt32LE(24)
-  if (!isPageSize(pageSizeBytes)) {
-    return wrong(24, 'a power of two from 1024 to 65536', `${pageSizeBytes}`, 'page size')
+  if (!isValidPageSize(pageSizeBytes)) {
+    return invalidMeta(24, 'a power of two from 1024 to 65536', `${pageSizeBytes}`, 'page size')
   }
   const freelist = page.readBigUInt64LE(48)
   return {
     meta: {
       pageSizeBytes,
-      root: readId(page, 32),
-      freelist: freelist === noFreelist ? undefined : readId(page, 48),
-      highWaterMark: readId(page, 56),
+      root: readPageId(page, 32),
+      freelist: freelist === noFreelist ? undefined : readPageId(page, 48),
+      highWaterMark: readPageId(page, 56),
       txid: page.readBigUInt64LE(64),
     },
   }
 }
 
-export function isPageSize(size: number): boolean {
+export function isValidPageSize(size: number): boolean {
   return size >= pageSizeMin && size <= pageSizeMax && (size & (size - 1)) === 0
 }
 
-function wrong(offset: number, expected: string, found: string, what: string): MetaReading {
-  return { offset, expected: `${what} ${expected}`, found }
+function invalidMeta(
+  offset: number,
+  expected: string,
+  found: string,
+  fieldName: string,
+): MetaReadResult {
+  return { offset, expected: `${fieldName} ${expected}`, found }
 }
 
 function hex(value: number | bigint, digits: number): string {

@@ -23,7 +23,7 @@ export const keySizeMax = 32768
 export const valueSizeMax = 2 ** 31 - 2
 
 /** The count field of a branch or leaf page stays below this. */
-export const countEnd = 0xffff
+export const elementCountLimit = 0xffff
 
 export const pageSizeMin = 1024
 export const pageSizeMax = 65536
@@ -43,35 +43,35 @@ export interface Item {
 }
 
 /** A child page as its parent names it: by the first key in it. */
-export interface Child {
+export interface ChildRef {
   readonly key: Uint8Array
   readonly id: number
 }
 
-export function readPageHeader(data: Buffer, at = 0): PageHeader {
+export function readPageHeader(data: Buffer, offset = 0): PageHeader {
   return {
-    id: readId(data, at),
-    flags: data.readUInt16LE(at + 8),
-    count: data.readUInt16LE(at + 10),
-    overflow: data.readUInt32LE(at + 12),
+    id: readPageId(data, offset),
+    flags: data.readUInt16LE(offset + 8),
+    count: data.readUInt16LE(offset + 10),
+    overflow: data.readUInt32LE(offset + 12),
   }
 }
 
 export function writePageHeader(page: Buffer, header: PageHeader): void {
-  writeId(page, header.id, 0)
+  writePageId(page, header.id, 0)
   page.writeUInt16LE(header.flags, 8)
   page.writeUInt16LE(header.count, 10)
   page.writeUInt32LE(header.overflow, 12)
 }
 
 /** A page id. Above 2^53 the number is not exact, but far out of any range that is allowed. */
-export function readId(data: Buffer, at: number): number {
-  return data.readUInt32LE(at + 4) * 2 ** 32 + data.readUInt32LE(at)
+export function readPageId(data: Buffer, offset: number): number {
+  return data.readUInt32LE(offset + 4) * 2 ** 32 + data.readUInt32LE(offset)
 }
 
-export function writeId(data: Buffer, id: number, at: number): void {
-  data.writeUInt32LE(id >>> 0, at)
-  data.writeUInt32LE(Math.floor(id / 2 ** 32), at + 4)
+export function writePageId(data: Buffer, id: number, offset: number): void {
+  data.writeUInt32LE(id >>> 0, offset)
+  data.writeUInt32LE(Math.floor(id / 2 ** 32), offset + 4)
 }
 
 /** The items of a leaf as they stand in it: keys and values, each behind the other. */
@@ -79,43 +79,43 @@ export interface PackedItems {
   /** Of each item, the size of its key and that of its value. */
   readonly sizes: readonly number[]
   /** All bytes in order, cut anywhere. */
-  readonly pieces: readonly Uint8Array[]
+  readonly buffers: readonly Uint8Array[]
 }
 
 /** Writes the records and data of a leaf, and zeros to the end of `page`. The header is not its. */
-export function writeLeafItems(page: Buffer, { sizes, pieces }: PackedItems, flags: number): void {
-  let record = pageHeaderSize
-  let data = pageHeaderSize + (recordSize / 2) * sizes.length
-  let end = data
-  for (let at = 0; at < sizes.length; at += 2) {
-    const [keySize = 0, valueSize = 0] = [sizes[at], sizes[at + 1]]
-    page.writeUInt32LE(flags, record)
-    page.writeUInt32LE(end - record, record + 4)
-    page.writeUInt32LE(keySize, record + 8)
-    page.writeUInt32LE(valueSize, record + 12)
-    record += recordSize
+export function writeLeafItems(page: Buffer, { sizes, buffers }: PackedItems, flags: number): void {
+  let recordOffset = pageHeaderSize
+  let dataOffset = pageHeaderSize + (recordSize / 2) * sizes.length
+  let end = dataOffset
+  for (let index = 0; index < sizes.length; index += 2) {
+    const [keySize = 0, valueSize = 0] = [sizes[index], sizes[index + 1]]
+    page.writeUInt32LE(flags, recordOffset)
+    page.writeUInt32LE(end - recordOffset, recordOffset + 4)
+    page.writeUInt32LE(keySize, recordOffset + 8)
+    page.writeUInt32LE(valueSize, recordOffset + 12)
+    recordOffset += recordSize
     end += keySize + valueSize
   }
-  for (const piece of pieces) {
-    page.set(piece, data)
-    data += piece.length
+  for (const buffer of buffers) {
+    page.set(buffer, dataOffset)
+    dataOffset += buffer.length
   }
-  assert(data === end, `leaf data ends at ${data}, its last item at ${end}`)
+  assert(dataOffset === end, `leaf data ends at ${dataOffset}, its last item at ${end}`)
   page.fill(0, end)
 }
 
 /** Writes the records and keys of a branch, and zeros to the end of `page`. */
-export function writeBranchChildren(page: Buffer, children: readonly Child[]): void {
-  let record = pageHeaderSize
-  let data = pageHeaderSize + recordSize * children.length
+export function writeBranchChildren(page: Buffer, children: readonly ChildRef[]): void {
+  let recordOffset = pageHeaderSize
+  let dataOffset = pageHeaderSize + recordSize * children.length
   for (const { key, id } of children) {
-    page.writeUInt32LE(data - record, record)
-    page.writeUInt32LE(key.length, record + 4)
-    writeId(page, id, record + 8)
-    page.set(key, data)
-    record += recordSize
-    data += key.length
+    page.writeUInt32LE(dataOffset - recordOffset, recordOffset)
+    page.writeUInt32LE(key.length, recordOffset + 4)
+    writePageId(page, id, recordOffset + 8)
+    page.set(key, dataOffset)
+    recordOffset += recordSize
+    dataOffset += key.length
   }
-  assert(data <= page.length, `branch data ends at ${data}, page at ${page.length}`)
-  page.fill(0, data)
+  assert(dataOffset <= page.length, `branch data ends at ${dataOffset}, page at ${page.length}`)
+  page.fill(0, dataOffset)
 }

@@ -4,17 +4,17 @@
 import type { FileHandle, Files } from '../../platform/files.js'
 import { CorruptionError } from '../errors.js'
 import { Leaf } from './leaf.js'
-import { type Meta, type MetaReading, metaSize, readMeta } from './meta.js'
+import { type Meta, type MetaReadResult, metaSize, readMeta } from './meta.js'
 import {
   bucketHeaderSize,
   pageFlag,
   pageHeaderSize,
   pageSizeMax,
   pageSizeMin,
-  readId,
   readPageHeader,
+  readPageId,
 } from './page.js'
-import { PageFile } from './pages.js'
+import { PageFile } from './page-file.js'
 import { PageSet, type WalkOptions, walkLeaves } from './walk.js'
 
 export { Leaf } from './leaf.js'
@@ -29,7 +29,7 @@ export interface Database extends AsyncDisposable {
   /** The bucket's leaves in key order; none when there is no such bucket. */
   leaves(bucket: string): AsyncGenerator<Leaf, void, void>
   /** The same in groups, each good until the next one is asked for. For passes over everything. */
-  passing(bucket: string): AsyncIterable<readonly Leaf[]>
+  scanLeaves(bucket: string): AsyncIterable<readonly Leaf[]>
   /** The last one of them, without a look at the others. */
   lastLeaf(bucket: string): Promise<Leaf | undefined>
   /** Bytes of the file, at an offset that a leaf told. */
@@ -58,11 +58,11 @@ export async function openDatabase(
 ): Promise<Database> {
   const handle = await options.files.open(file, 'read')
   try {
-    const pages = new PageFile(file, handle, await liveMeta(file, handle), {
+    const pages = new PageFile(file, handle, await readActiveMeta(file, handle), {
       reusesMemory: false,
     })
-    const reached = new PageSet(pages.meta.highWaterMark)
-    const buckets = await listBuckets(pages, { reached })
+    const visitedPages = new PageSet(pages.meta.highWaterMark)
+    const buckets = await listBuckets(pages, { visitedPages })
     return newDatabase(pages, buckets, handle)
   } catch (error) {
     await handle.close()
@@ -70,7 +70,7 @@ export async function openDatabase(
   }
 }
 
-const passingOptions = { reusesMemory: true }
+const scanOptions = { reusesMemory: true }
 
 function newDatabase(
   pages: PageFile,
@@ -78,36 +78,41 @@ function newDatabase(
   handle: FileHandle,
 ): Database {
   const { pageSizeBytes, highWaterMark } = pages.meta
-  const byName = new Map(buckets.map((bucket) => [bucket.name.toString(), bucket]))
-  async function* groups(of: PageFile, name: string, isLastOnly = false) {
-    const bucket = byName.get(name)
+  const bucketsByName = new Map(buckets.map((bucket) => [bucket.name.toString(), bucket]))
+  async function* leafBatches(pageFile: PageFile, name: string, isLastOnly = false) {
+    const bucket = bucketsByName.get(name)
     if (bucket === undefined) return
-    yield* bucketLeaves(of, bucket, { reached: new PageSet(highWaterMark), isLastOnly })
+    yield* bucketLeaves(pageFile, bucket, { visitedPages: new PageSet(highWaterMark), isLastOnly })
   }
   async function* leaves(name: string, isLastOnly = false): AsyncGenerator<Leaf, void, void> {
-    for await (const group of groups(pages, name, isLastOnly)) yield* group
+    for await (const batch of leafBatches(pages, name, isLastOnly)) yield* batch
   }
   return {
     file: pages.file,
     pageSizeBytes,
     sizeBytes: highWaterMark * pageSizeBytes,
-    bucketNames: [...byName.keys()],
+    bucketNames: [...bucketsByName.keys()],
     leaves: (name) => leaves(name),
-    passing: (name) => groups(new PageFile(pages.file, handle, pages.meta, passingOptions), name),
+    scanLeaves: (name) =>
+      leafBatches(new PageFile(pages.file, handle, pages.meta, scanOptions), name),
     async lastLeaf(name) {
       for await (const leaf of leaves(name, true)) return leaf
       return undefined
     },
     async read(offset, size) {
       const data = Buffer.allocUnsafeSlow(size)
-      const there = await handle.read(data, offset)
-      if (there === size) return data
-      throw pages.fail(offset + there, `${size - there} more bytes`, 'the end of the file')
+      const bytesRead = await handle.read(data, offset)
+      if (bytesRead === size) return data
+      throw pages.corruptionError(
+        offset + bytesRead,
+        `${size - bytesRead} more bytes`,
+        'the end of the file',
+      )
     },
     async get(name, key) {
       for await (const leaf of leaves(name)) {
-        for (let at = 0; at < leaf.count; at++) {
-          if (Buffer.compare(leaf.key(at), key) === 0) return leaf.value(at)
+        for (let index = 0; index < leaf.count; index++) {
+          if (Buffer.compare(leaf.key(index), key) === 0) return leaf.value(index)
         }
       }
       return undefined
@@ -118,20 +123,23 @@ function newDatabase(
 }
 
 /** How the walks over one file go; see WalkOptions. */
-type FileWalk = Omit<WalkOptions, 'holdsBuckets'>
+type FileWalkOptions = Omit<WalkOptions, 'holdsBuckets'>
 
 /** The buckets that the root tree lists. */
-export async function listBuckets(pages: PageFile, walk: FileWalk): Promise<BucketEntry[]> {
-  const root = { id: pages.meta.root, namedAt: 32 }
+export async function listBuckets(
+  pages: PageFile,
+  walkOptions: FileWalkOptions,
+): Promise<BucketEntry[]> {
+  const root = { id: pages.meta.root, referenceOffset: 32 }
   const buckets: BucketEntry[] = []
-  for await (const leaves of walkLeaves(pages, root, { ...walk, holdsBuckets: true })) {
+  for await (const leaves of walkLeaves(pages, root, { ...walkOptions, holdsBuckets: true })) {
     for (const leaf of leaves) {
-      for (let at = 0; at < leaf.count; at++) {
-        const name = leaf.key(at)
-        buckets.push({ name, value: leaf.value(at), offset: leaf.offset(at) + name.length })
+      for (let index = 0; index < leaf.count; index++) {
+        const name = leaf.key(index)
+        buckets.push({ name, value: leaf.value(index), offset: leaf.offset(index) + name.length })
       }
       if (buckets.length > bucketsMax) {
-        throw pages.fail(leaf.offset(0), `at most ${bucketsMax} buckets`, 'more')
+        throw pages.corruptionError(leaf.offset(0), `at most ${bucketsMax} buckets`, 'more')
       }
     }
   }
@@ -142,87 +150,99 @@ export async function listBuckets(pages: PageFile, walk: FileWalk): Promise<Buck
 export async function* bucketLeaves(
   pages: PageFile,
   { value, offset }: BucketEntry,
-  walk: FileWalk,
+  walkOptions: FileWalkOptions,
 ): AsyncGenerator<readonly Leaf[], void, void> {
   if (value.length < bucketHeaderSize) {
-    throw pages.fail(offset, `a bucket of at least ${bucketHeaderSize} bytes`, `${value.length}`)
+    throw pages.corruptionError(
+      offset,
+      `a bucket of at least ${bucketHeaderSize} bytes`,
+      `${value.length}`,
+    )
   }
-  const root = readId(value, 0)
+  const root = readPageId(value, 0)
   if (root === 0) {
-    yield [inlineLeaf(pages, value.subarray(bucketHeaderSize), offset + bucketHeaderSize)]
+    yield [parseInlineLeaf(pages, value.subarray(bucketHeaderSize), offset + bucketHeaderSize)]
   } else {
-    yield* walkLeaves(pages, { id: root, namedAt: offset }, { ...walk, holdsBuckets: false })
+    yield* walkLeaves(
+      pages,
+      { id: root, referenceOffset: offset },
+      { ...walkOptions, holdsBuckets: false },
+    )
   }
 }
 
-export function inlineLeaf(pages: PageFile, data: Buffer, offset: number): Leaf {
+export function parseInlineLeaf(pages: PageFile, data: Buffer, offset: number): Leaf {
   if (data.length < pageHeaderSize) {
-    throw pages.fail(offset, `an inline page of at least ${pageHeaderSize} bytes`, `${data.length}`)
+    throw pages.corruptionError(
+      offset,
+      `an inline page of at least ${pageHeaderSize} bytes`,
+      `${data.length}`,
+    )
   }
   const { id, flags, count, overflow } = readPageHeader(data)
   if (id !== 0 || flags !== pageFlag.leaf || overflow !== 0) {
     const found = `page ${id} with flags ${flags} and ${overflow} overflow pages`
-    throw pages.fail(offset, 'an inline leaf with id 0', found)
+    throw pages.corruptionError(offset, 'an inline leaf with id 0', found)
   }
-  return new Leaf({ data, count, offset, holdsBuckets: false }, pages.fail)
+  return new Leaf({ data, count, offset, holdsBuckets: false }, pages.corruptionError)
 }
 
-export interface LiveMeta extends Meta {
+export interface ActiveMeta extends Meta {
   /** The page that it stands on. */
   page: 0 | 1
 }
 
 /** The meta that counts, checked against the length of the file. */
-export async function liveMeta(file: string, handle: FileHandle): Promise<LiveMeta> {
+export async function readActiveMeta(file: string, handle: FileHandle): Promise<ActiveMeta> {
   const size = await handle.size()
-  const first = await metaAt(handle, 0)
+  const first = await readMetaAt(handle, 0)
   const second =
     'meta' in first
-      ? await secondMetaAt(handle, first.meta.pageSizeBytes)
+      ? await readSecondMetaAt(handle, first.meta.pageSizeBytes)
       : await findSecondMeta(handle, size)
-  const live = newer(first, second)
-  if (!('meta' in live)) throw new CorruptionError('database', { file, ...live })
-  const { pageSizeBytes, root, highWaterMark } = live.meta
-  const page = live === first ? 0 : 1
-  const fail = (offset: number, expected: string, found: string) => {
+  const active = newerMeta(first, second)
+  if (!('meta' in active)) throw new CorruptionError('database', { file, ...active })
+  const { pageSizeBytes, root, highWaterMark } = active.meta
+  const page = active === first ? 0 : 1
+  const corruptionError = (offset: number, expected: string, found: string) => {
     const metaOffset = page * pageSizeBytes
     return new CorruptionError('database', { file, offset: metaOffset + offset, expected, found })
   }
-  if (highWaterMark < 3) throw fail(56, 'at least 3 pages', `${highWaterMark}`)
+  if (highWaterMark < 3) throw corruptionError(56, 'at least 3 pages', `${highWaterMark}`)
   if (highWaterMark * pageSizeBytes > size) {
     const found = `${highWaterMark} pages of ${pageSizeBytes} bytes`
-    throw fail(56, `no more than the ${size} bytes of the file`, found)
+    throw corruptionError(56, `no more than the ${size} bytes of the file`, found)
   }
   if (root < 2 || root >= highWaterMark) {
-    throw fail(32, `a root page from 2 to ${highWaterMark - 1}`, `page ${root}`)
+    throw corruptionError(32, `a root page from 2 to ${highWaterMark - 1}`, `page ${root}`)
   }
-  return { ...live.meta, page }
+  return { ...active.meta, page }
 }
 
 /** What is wrong with the two meta pages, also when one alone would do. */
-export async function metaDamage(file: string, handle: FileHandle): Promise<CorruptionError[]> {
-  const first = await metaAt(handle, 0)
+export async function checkMetaPages(file: string, handle: FileHandle): Promise<CorruptionError[]> {
+  const first = await readMetaAt(handle, 0)
   const second =
     'meta' in first
-      ? await secondMetaAt(handle, first.meta.pageSizeBytes)
+      ? await readSecondMetaAt(handle, first.meta.pageSizeBytes)
       : await findSecondMeta(handle, await handle.size())
   const secondOffset = 'meta' in first ? first.meta.pageSizeBytes : 0
   const damage: CorruptionError[] = []
-  for (const [reading, pageOffset] of [[first, 0] as const, [second, secondOffset] as const]) {
-    if ('meta' in reading) continue
-    const offset = pageOffset + reading.offset
-    damage.push(new CorruptionError('database', { file, ...reading, offset }))
+  for (const [result, pageOffset] of [[first, 0] as const, [second, secondOffset] as const]) {
+    if ('meta' in result) continue
+    const offset = pageOffset + result.offset
+    damage.push(new CorruptionError('database', { file, ...result, offset }))
   }
   return damage
 }
 
-function newer(first: MetaReading, second: MetaReading): MetaReading {
+function newerMeta(first: MetaReadResult, second: MetaReadResult): MetaReadResult {
   if (!('meta' in second)) return first
   if (!('meta' in first)) return second
   return second.meta.txid > first.meta.txid ? second : first
 }
 
-async function metaAt(handle: FileHandle, offset: number): Promise<MetaReading> {
+async function readMetaAt(handle: FileHandle, offset: number): Promise<MetaReadResult> {
   const page = Buffer.alloc(metaSize)
   const size = await handle.read(page, offset)
   if (size === metaSize) return readMeta(page)
@@ -230,17 +250,17 @@ async function metaAt(handle: FileHandle, offset: number): Promise<MetaReading> 
 }
 
 /** The second meta page tells the page size by where it stands, too. */
-async function secondMetaAt(handle: FileHandle, offset: number): Promise<MetaReading> {
-  const reading = await metaAt(handle, offset)
-  if (!('meta' in reading) || reading.meta.pageSizeBytes === offset) return reading
-  return { offset: 24, expected: `${offset}`, found: `page size ${reading.meta.pageSizeBytes}` }
+async function readSecondMetaAt(handle: FileHandle, offset: number): Promise<MetaReadResult> {
+  const result = await readMetaAt(handle, offset)
+  if (!('meta' in result) || result.meta.pageSizeBytes === offset) return result
+  return { offset: 24, expected: `${offset}`, found: `page size ${result.meta.pageSizeBytes}` }
 }
 
 /** When the first meta is damaged, the page size is unknown: each possible one is tried. */
-async function findSecondMeta(handle: FileHandle, size: number): Promise<MetaReading> {
+async function findSecondMeta(handle: FileHandle, size: number): Promise<MetaReadResult> {
   for (let offset = pageSizeMin; offset <= pageSizeMax && offset < size; offset *= 2) {
-    const reading = await secondMetaAt(handle, offset)
-    if ('meta' in reading) return reading
+    const result = await readSecondMetaAt(handle, offset)
+    if ('meta' in result) return result
   }
   return { offset: 0, expected: 'a meta page', found: 'none' }
 }

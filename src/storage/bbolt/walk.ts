@@ -6,14 +6,14 @@
 // through promises of its own takes longer than to check it.
 import { CorruptionError } from '../errors.js'
 import { Leaf } from './leaf.js'
-import { type Child, pageFlag, pageHeaderSize, readId, recordSize } from './page.js'
-import { type Block, FetchedPages, type PageFile, roundSizeBytes } from './pages.js'
+import { type ChildRef, pageFlag, pageHeaderSize, readPageId, recordSize } from './page.js'
+import { FetchedPages, fetchBatchBytes, type PageBlock, type PageFile } from './page-file.js'
 
 /** Deeper trees are refused: bbolt would need more pages for one than a file can have. */
 export const depthMax = 64
 
 /** A group ends with the leaf that makes it this large: values of megabytes come one by one. */
-const groupSizeMax = 1024 * 1024
+const groupBytesMax = 1024 * 1024
 
 /** Pages that were reached, so that none is reached twice. */
 export class PageSet {
@@ -34,7 +34,7 @@ export class PageSet {
 
 export interface WalkOptions {
   /** Shared by the walks of one file, to find pages that two trees claim. */
-  reached: PageSet
+  visitedPages: PageSet
   holdsBuckets: boolean
   /** Also refuses what kills etcd later: a branch with one child, or not with its first key. */
   isStrict?: boolean
@@ -45,28 +45,28 @@ export interface WalkOptions {
 }
 
 /** A key where it stands. A view of each would cost more than all that is done with it. */
-export interface Key {
+export interface KeySlice {
   readonly bytes: Uint8Array
   readonly start: number
   readonly end: number
 }
 
 /** A page still to visit. Its keys are at least `from` and below `before`. */
-interface Pending {
+interface PendingPage {
   readonly id: number
-  readonly from: Key | undefined
-  readonly before: Key | undefined
+  readonly lowerBound: KeySlice | undefined
+  readonly upperBound: KeySlice | undefined
 }
 
 /** The children of one branch, and how far the walk has come. */
-interface Level {
-  readonly children: readonly Pending[]
+interface WalkLevel {
+  readonly children: readonly PendingPage[]
   next: number
   fetched: FetchedPages
   /** Children before this one are fetched, or have been. */
   fetchedEnd: number
   /** The round after this one, being read while this one is looked at. */
-  upcoming: Promise<FetchedPages> | undefined
+  prefetch: Promise<FetchedPages> | undefined
 }
 
 /**
@@ -75,15 +75,15 @@ interface Level {
  */
 export async function* walkLeaves(
   pages: PageFile,
-  root: { id: number; namedAt: number },
+  root: { id: number; referenceOffset: number },
   options: WalkOptions,
 ): AsyncGenerator<readonly Leaf[], void, void> {
-  const levels: Level[] = []
+  const levels: WalkLevel[] = []
   try {
-    checkId(pages, root.id, root.namedAt)
-    levels.push(newLevel([{ id: root.id, from: undefined, before: undefined }]))
+    checkPageId(pages, root.id, root.referenceOffset)
+    levels.push(newLevel([{ id: root.id, lowerBound: undefined, upperBound: undefined }]))
   } catch (error) {
-    if (!isReported(error, options)) throw error
+    if (!tryReportDamage(error, options)) throw error
   }
   try {
     for (let level = levels.at(-1); level !== undefined; level = levels.at(-1)) {
@@ -93,23 +93,23 @@ export async function* walkLeaves(
         continue
       }
       const group: Leaf[] = []
-      const failure = await visitSome(pages, levels, group, options)
+      const failure = await fillGroup(pages, levels, group, options)
       if (group.length > 0) yield group
       if (failure !== undefined) throw failure.error
     }
   } finally {
     // The caller may close the file next.
-    await Promise.allSettled(levels.map(({ upcoming }) => upcoming))
+    await Promise.allSettled(levels.map(({ prefetch }) => prefetch))
   }
 }
 
-function newLevel(children: readonly Pending[]): Level {
+function newLevel(children: readonly PendingPage[]): WalkLevel {
   const fetched = new FetchedPages([])
-  return { children, next: 0, fetched, fetchedEnd: 0, upcoming: undefined }
+  return { children, next: 0, fetched, fetchedEnd: 0, prefetch: undefined }
 }
 
 /** False for what is no damage, or when nobody wants to be told: then it is to be thrown. */
-function isReported(error: unknown, { onDamage }: WalkOptions): boolean {
+function tryReportDamage(error: unknown, { onDamage }: WalkOptions): boolean {
   if (!(error instanceof CorruptionError) || onDamage === undefined) return false
   onDamage(error)
   return true
@@ -119,171 +119,204 @@ function isReported(error: unknown, { onDamage }: WalkOptions): boolean {
  * Visits children of the lowest level until a group is full, the round is over, or a branch is the
  * new lowest level. Returns what is to be thrown once the group was handed on.
  */
-async function visitSome(pages: PageFile, levels: Level[], group: Leaf[], options: WalkOptions) {
+async function fillGroup(
+  pages: PageFile,
+  levels: WalkLevel[],
+  group: Leaf[],
+  options: WalkOptions,
+) {
   const level = levels.at(-1)
   let sizeBytes = 0
-  while (level !== undefined && level === levels.at(-1) && sizeBytes < groupSizeMax) {
+  while (level !== undefined && level === levels.at(-1) && sizeBytes < groupBytesMax) {
     const child = level.children[level.next]
     if (child === undefined || (level.next >= level.fetchedEnd && group.length > 0)) break
     level.next++
     try {
-      if (level.next > level.fetchedEnd) await fetchRound(pages, level)
+      if (level.next > level.fetchedEnd) await fetchNextBatch(pages, level)
       const block =
-        pages.fetchedBlock(child.id, level.fetched) ?? (await pages.block(child.id, level.fetched))
-      claim(pages, block, options.reached)
-      const visited = visit(pages, block, child, options)
+        pages.fetchedBlock(child.id, level.fetched) ??
+        (await pages.readBlock(child.id, level.fetched))
+      markVisited(pages, block, options.visitedPages)
+      const content = parseBlock(pages, block, child, options)
       if (levels.length >= depthMax) {
-        throw pages.fail(pages.offsetOf(child.id), `at most ${depthMax} levels`, 'more')
+        throw pages.corruptionError(pages.offsetOf(child.id), `at most ${depthMax} levels`, 'more')
       }
-      if (visited instanceof Leaf) {
-        group.push(visited)
+      if (content instanceof Leaf) {
+        group.push(content)
         sizeBytes += block.data.length
       } else {
-        levels.push(newLevel(options.isLastOnly ? visited.slice(-1) : visited))
+        levels.push(newLevel(options.isLastOnly ? content.slice(-1) : content))
       }
     } catch (error) {
-      if (!isReported(error, options)) return { error }
+      if (!tryReportDamage(error, options)) return { error }
     }
   }
   return undefined
 }
 
-function visit(pages: PageFile, block: Block, child: Pending, options: WalkOptions) {
+function parseBlock(pages: PageFile, block: PageBlock, child: PendingPage, options: WalkOptions) {
   const { flags } = block.header
-  if (flags === pageFlag.leaf) return leafOf(pages, block, child, options)
-  if (flags === pageFlag.branch) return childrenOf(pages, block, child, options)
-  throw pages.fail(block.offset + 8, 'a branch or a leaf', `page flags ${flags}`)
+  if (flags === pageFlag.leaf) return parseLeaf(pages, block, child, options)
+  if (flags === pageFlag.branch) return parseBranch(pages, block, child, options)
+  throw pages.corruptionError(block.offset + 8, 'a branch or a leaf', `page flags ${flags}`)
 }
 
-async function fetchRound(pages: PageFile, level: Level): Promise<void> {
+async function fetchNextBatch(pages: PageFile, level: WalkLevel): Promise<void> {
   pages.release(level.fetched)
   level.fetched = new FetchedPages([])
-  const size = Math.max(1, Math.floor(roundSizeBytes / pages.meta.pageSizeBytes))
-  const begin = (from: number): Promise<FetchedPages> =>
+  const size = Math.max(1, Math.floor(fetchBatchBytes / pages.meta.pageSizeBytes))
+  const startFetch = (from: number): Promise<FetchedPages> =>
     pages.fetch(level.children.slice(from, from + size).map(({ id }) => id))
   const from = level.next - 1
-  const round = level.upcoming ?? begin(from)
-  level.upcoming = undefined
-  level.fetched = await round
+  const batch = level.prefetch ?? startFetch(from)
+  level.prefetch = undefined
+  level.fetched = await batch
   level.fetchedEnd = from + size
   if (level.fetchedEnd >= level.children.length) return
-  level.upcoming = begin(level.fetchedEnd)
-  level.upcoming.catch(() => {}) // Seen when the round is due.
+  level.prefetch = startFetch(level.fetchedEnd)
+  level.prefetch.catch(() => {}) // Seen when the round is due.
 }
 
-function claim(pages: PageFile, { header, offset }: Block, reached: PageSet): void {
+function markVisited(pages: PageFile, { header, offset }: PageBlock, visitedPages: PageSet): void {
   for (let id = header.id; id <= header.id + header.overflow; id++) {
-    if (reached.has(id)) throw pages.fail(offset, `page ${id} in one place`, 'a second use of it')
-    reached.add(id)
+    if (visitedPages.has(id))
+      throw pages.corruptionError(offset, `page ${id} in one place`, 'a second use of it')
+    visitedPages.add(id)
   }
 }
 
-function leafOf(pages: PageFile, block: Block, child: Pending, options: WalkOptions): Leaf {
+function parseLeaf(
+  pages: PageFile,
+  block: PageBlock,
+  child: PendingPage,
+  options: WalkOptions,
+): Leaf {
   const { header, data, offset } = block
   const { holdsBuckets } = options
-  const leaf = new Leaf({ data, count: header.count, offset, holdsBuckets }, pages.fail)
+  const leaf = new Leaf({ data, count: header.count, offset, holdsBuckets }, pages.corruptionError)
   // Only a tree that is one leaf may be empty.
-  if (leaf.count === 0 && child.from !== undefined) {
-    throw pages.fail(offset + 10, 'at least one element', 'none')
+  if (leaf.count === 0 && child.lowerBound !== undefined) {
+    throw pages.corruptionError(offset + 10, 'at least one element', 'none')
   }
   if (leaf.count > 0) {
     const last = leaf.count - 1
-    checkFirst(pages, leaf.offset(0), keyOf(leaf, 0), child, options)
-    checkLast(pages, leaf.offset(last), keyOf(leaf, last), child)
+    checkLowerBound(pages, leaf.offset(0), leafKeySlice(leaf, 0), child, options)
+    checkUpperBound(pages, leaf.offset(last), leafKeySlice(leaf, last), child)
   }
   return leaf
 }
 
-export const keyOf = (leaf: Leaf, at: number): Key => ({
+export const leafKeySlice = (leaf: Leaf, index: number): KeySlice => ({
   bytes: leaf.bytes,
-  start: leaf.keyStart(at),
-  end: leaf.valueStart(at),
+  start: leaf.keyStart(index),
+  end: leaf.valueStart(index),
 })
 
 /** The children of a branch whose own place in the tree nobody asks about. */
-export function branchChildren(pages: PageFile, block: Block): Child[] {
-  const anywhere = { id: block.header.id, from: undefined, before: undefined }
-  const options = { reached: new PageSet(0), holdsBuckets: false, isStrict: true }
-  return childrenOf(pages, block, anywhere, options).map(({ id, from }) => ({
+export function branchChildren(pages: PageFile, block: PageBlock): ChildRef[] {
+  const unboundedPage = { id: block.header.id, lowerBound: undefined, upperBound: undefined }
+  const options = { visitedPages: new PageSet(0), holdsBuckets: false, isStrict: true }
+  return parseBranch(pages, block, unboundedPage, options).map(({ id, lowerBound }) => ({
     id,
-    key: from === undefined ? Buffer.alloc(0) : from.bytes.subarray(from.start, from.end),
+    key:
+      lowerBound === undefined
+        ? Buffer.alloc(0)
+        : lowerBound.bytes.subarray(lowerBound.start, lowerBound.end),
   }))
 }
 
-function childrenOf(
+function parseBranch(
   pages: PageFile,
-  { header, data, offset }: Block,
-  parent: Pending,
+  { header, data, offset }: PageBlock,
+  parent: PendingPage,
   options: WalkOptions,
-): Pending[] {
+): PendingPage[] {
   const recordsEnd = pageHeaderSize + recordSize * header.count
   if (header.count === 0 || recordsEnd > data.length) {
-    throw pages.fail(
+    throw pages.corruptionError(
       offset + 10,
       `1 to ${data.length / recordSize - 1} elements`,
       `${header.count}`,
     )
   }
   if (header.count === 1 && options.isStrict) {
-    throw pages.fail(offset + 10, 'at least 2 children', '1 child')
+    throw pages.corruptionError(offset + 10, 'at least 2 children', '1 child')
   }
-  const children: { key: Key; id: number }[] = []
+  const children: { key: KeySlice; id: number }[] = []
   for (let record = pageHeaderSize; record < recordsEnd; record += recordSize) {
     const start = record + data.readUInt32LE(record)
     const end = start + data.readUInt32LE(record + 4)
     if (start < recordsEnd || end > data.length || start === end) {
       const expected = `a key between ${recordsEnd} and ${data.length} in the page`
-      throw pages.fail(offset + record, expected, `${end - start} bytes from ${start} to ${end}`)
+      throw pages.corruptionError(
+        offset + record,
+        expected,
+        `${end - start} bytes from ${start} to ${end}`,
+      )
     }
-    const key: Key = { bytes: data, start, end }
-    const before = children.at(-1)
-    if (before !== undefined && order(before.key, key) >= 0) {
-      throw pages.fail(offset + start, 'a key above the one before', 'a lower or equal key')
+    const key: KeySlice = { bytes: data, start, end }
+    const previous = children.at(-1)
+    if (previous !== undefined && compareKeySlices(previous.key, key) >= 0) {
+      throw pages.corruptionError(
+        offset + start,
+        'a key above the one before',
+        'a lower or equal key',
+      )
     }
-    if (before === undefined) checkFirst(pages, offset + start, key, parent, options)
-    else checkLast(pages, offset + start, key, parent)
-    const id = readId(data, record + 8)
-    checkId(pages, id, offset + record + 8)
+    if (previous === undefined) checkLowerBound(pages, offset + start, key, parent, options)
+    else checkUpperBound(pages, offset + start, key, parent)
+    const id = readPageId(data, record + 8)
+    checkPageId(pages, id, offset + record + 8)
     children.push({ key, id })
   }
-  return children.map(({ key, id }, at) => ({
+  return children.map(({ key, id }, index) => ({
     id,
-    from: key,
-    before: children[at + 1]?.key ?? parent.before,
+    lowerBound: key,
+    upperBound: children[index + 1]?.key ?? parent.upperBound,
   }))
 }
 
-function checkId(pages: PageFile, id: number, namedAt: number): void {
+function checkPageId(pages: PageFile, id: number, referenceOffset: number): void {
   const { highWaterMark } = pages.meta
   if (id >= 2 && id < highWaterMark) return
-  throw pages.fail(namedAt, `a page from 2 to ${highWaterMark - 1}`, `page ${id}`)
+  throw pages.corruptionError(
+    referenceOffset,
+    `a page from 2 to ${highWaterMark - 1}`,
+    `page ${id}`,
+  )
 }
 
-function checkFirst(
+function checkLowerBound(
   pages: PageFile,
   offset: number,
-  key: Key,
-  { from }: Pending,
+  key: KeySlice,
+  { lowerBound }: PendingPage,
   { isStrict }: WalkOptions,
 ): void {
-  if (from === undefined) return
-  const difference = order(key, from)
-  if (difference < 0) throw pages.fail(offset, "a key not below the parent's", 'a lower key')
+  if (lowerBound === undefined) return
+  const difference = compareKeySlices(key, lowerBound)
+  if (difference < 0)
+    throw pages.corruptionError(offset, "a key not below the parent's", 'a lower key')
   if (difference > 0 && isStrict)
-    throw pages.fail(offset, 'the key that the parent names', 'another')
+    throw pages.corruptionError(offset, 'the key that the parent names', 'another')
 }
 
-function checkLast(pages: PageFile, offset: number, key: Key, { before }: Pending): void {
-  if (before === undefined || order(key, before) < 0) return
-  throw pages.fail(offset, "a key below the parent's next", 'a higher or equal key')
+function checkUpperBound(
+  pages: PageFile,
+  offset: number,
+  key: KeySlice,
+  { upperBound }: PendingPage,
+): void {
+  if (upperBound === undefined || compareKeySlices(key, upperBound) < 0) return
+  throw pages.corruptionError(offset, "a key below the parent's next", 'a higher or equal key')
 }
 
 /** Below zero: `one` comes first; zero: they are equal. */
-export function order(one: Key, other: Key): number {
-  const common = Math.min(one.end - one.start, other.end - other.start)
-  for (let at = 0; at < common; at++) {
-    const difference = (one.bytes[one.start + at] ?? 0) - (other.bytes[other.start + at] ?? 0)
+export function compareKeySlices(a: KeySlice, b: KeySlice): number {
+  const commonLength = Math.min(a.end - a.start, b.end - b.start)
+  for (let index = 0; index < commonLength; index++) {
+    const difference = (a.bytes[a.start + index] ?? 0) - (b.bytes[b.start + index] ?? 0)
     if (difference !== 0) return difference
   }
-  return one.end - one.start - (other.end - other.start)
+  return a.end - a.start - (b.end - b.start)
 }

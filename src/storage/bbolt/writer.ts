@@ -12,7 +12,7 @@ import { setImmediate } from 'node:timers/promises'
 import type { FileHandle, Files } from '../../platform/files.js'
 import { newMeta, PageBuilder } from './builder.js'
 import type { TreeEdge } from './edge.js'
-import { PageIds, TreeLayout } from './layout.js'
+import { PageIdAllocator, TreeLayout } from './layout.js'
 import { Leaf } from './leaf.js'
 import { type Meta, writeMeta } from './meta.js'
 import { bucketHeaderSize, defaultPageSize, type Item } from './page.js'
@@ -73,13 +73,13 @@ export async function planDatabase(
   options: WriteOptions = {},
 ): Promise<PlannedDatabase> {
   const { pageSizeBytes, pause } = withDefaults(options)
-  const meta = await plannedMeta(buckets, pageSizeBytes, pause)
+  const meta = await planMeta(buckets, pageSizeBytes, pause)
   return {
     sizeBytes: meta.highWaterMark * pageSizeBytes,
     async *chunks() {
-      yield metaPages(meta)
+      yield encodeMetaPages(meta)
       const builder = new PageBuilder(pageSizeBytes)
-      yield* pageChunks(builder, buckets, pause)
+      yield* buildChunks(builder, buckets, pause)
       assert.deepStrictEqual(builder.meta, meta, 'the items changed between the two passes')
     },
   }
@@ -93,7 +93,7 @@ export async function writeDatabase(
 ): Promise<{ sizeBytes: number }> {
   const builder = new PageBuilder(options.pageSizeBytes ?? defaultPageSize)
   const sizeBytes = await writePages(handle, builder, buckets, options)
-  await handle.write([metaPages(builder.meta)], 0)
+  await handle.write([encodeMetaPages(builder.meta)], 0)
   return { sizeBytes }
 }
 
@@ -109,29 +109,29 @@ export async function writePages(
   { pause = nextTurn, syncBytes = defaultSyncBytes }: Pick<WriteOptions, 'pause' | 'syncBytes'>,
 ): Promise<number> {
   let position = builder.startBytes
-  let syncedTo = position
+  let syncedPosition = position
   // One write and one sync are under way while the next chunk is being filled.
-  let writing: Promise<void> = Promise.resolve()
-  let syncing = writing
+  let pendingWrite: Promise<void> = Promise.resolve()
+  let pendingSync = pendingWrite
   try {
-    for await (const chunk of pageChunks(builder, buckets, pause)) {
-      await writing
-      if (position - syncedTo >= syncBytes) {
-        await syncing
-        syncing = handle.sync()
-        syncing.catch(() => {}) // A failure is seen at the next await, which may be a while.
-        syncedTo = position
+    for await (const chunk of buildChunks(builder, buckets, pause)) {
+      await pendingWrite
+      if (position - syncedPosition >= syncBytes) {
+        await pendingSync
+        pendingSync = handle.sync()
+        pendingSync.catch(() => {}) // A failure is seen at the next await, which may be a while.
+        syncedPosition = position
       }
-      writing = handle.write([chunk], position).then(() => builder.reuse(chunk))
-      writing.catch(() => {})
+      pendingWrite = handle.write([chunk], position).then(() => builder.reuse(chunk))
+      pendingWrite.catch(() => {})
       position += chunk.length
     }
   } finally {
     // The caller may close the file next.
-    await Promise.allSettled([writing, syncing])
+    await Promise.allSettled([pendingWrite, pendingSync])
   }
-  await writing
-  await syncing
+  await pendingWrite
+  await pendingSync
   return position
 }
 
@@ -149,16 +149,16 @@ export async function saveDatabase(
 ): Promise<{ sizeBytes: number }> {
   const { files } = options
   // etcd removes files of this name when it starts, so nothing is left behind for good.
-  const beside = `${file}.tmp.1`
-  await files.remove(beside)
+  const tempFile = `${file}.tmp.1`
+  await files.remove(tempFile)
   try {
-    const written = await createDatabase(beside, buckets, options)
+    const result = await createDatabase(tempFile, buckets, options)
     await after
-    await files.rename(beside, file)
+    await files.rename(tempFile, file)
     await files.syncDir(path.dirname(file))
-    return written
+    return result
   } catch (error) {
-    await files.remove(beside)
+    await files.remove(tempFile)
     throw error
   }
 }
@@ -170,9 +170,9 @@ export async function createDatabase(
   options: WriteOptions & { files: Files },
 ): Promise<{ sizeBytes: number }> {
   await using handle = await options.files.open(file, 'create')
-  const written = await writeDatabase(handle, buckets, options)
+  const result = await writeDatabase(handle, buckets, options)
   await handle.sync()
-  return written
+  return result
 }
 
 function withDefaults(options: WriteOptions): Required<Omit<WriteOptions, 'syncBytes'>> {
@@ -180,12 +180,12 @@ function withDefaults(options: WriteOptions): Required<Omit<WriteOptions, 'syncB
 }
 
 /** The same decisions as PageBuilder takes, from lengths. */
-async function plannedMeta(
+async function planMeta(
   buckets: readonly Bucket[],
   pageSizeBytes: number,
   pause: () => Promise<void>,
 ): Promise<Meta> {
-  const ids = new PageIds()
+  const ids = new PageIdAllocator()
   const root = new TreeLayout(pageSizeBytes, ids, () => {})
   let count = 0
   for (const { name, items } of buckets) {
@@ -204,7 +204,7 @@ async function plannedMeta(
 }
 
 /** Drives the builder to its end and yields its chunks: the file from page 2 on. */
-async function* pageChunks(
+async function* buildChunks(
   builder: PageBuilder,
   buckets: readonly (Bucket | BucketStream)[],
   pause: () => Promise<void>,
@@ -218,20 +218,20 @@ async function* pageChunks(
         if (item instanceof Leaf) builder.addLeaf(item)
         else builder.add(item)
         count += item instanceof Leaf ? item.count : 1
-        if (builder.ready.length > 0) yield* builder.ready.splice(0)
+        if (builder.readyChunks.length > 0) yield* builder.readyChunks.splice(0)
         else if (count < itemsPerPause) continue
         count = 0
         await pause()
       }
-      if (isStream) builder.keep()
+      if (isStream) builder.copyPending()
     }
     builder.endBucket()
   }
   builder.end()
-  yield* builder.ready.splice(0)
+  yield* builder.readyChunks.splice(0)
 }
 
-function metaPages(meta: Meta): Buffer {
+function encodeMetaPages(meta: Meta): Buffer {
   const pages = Buffer.alloc(2 * meta.pageSizeBytes)
   writeMeta(pages, 0, meta)
   writeMeta(pages.subarray(meta.pageSizeBytes), 1, { ...meta, txid: meta.txid - 1n })

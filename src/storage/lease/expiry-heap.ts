@@ -3,16 +3,16 @@
 //
 //     entries   [ 5 | 7 9 | 8 12 10 ]       entries[i] is due no later than entries[2i+1], [2i+2]
 
-interface Entry {
+interface HeapEntry {
   readonly id: bigint
   dueMs: number
   /** Index of this entry in the heap. */
-  place: number
+  index: number
 }
 
 export class ExpiryHeap {
-  readonly #entries: Entry[] = []
-  readonly #byId = new Map<bigint, Entry>()
+  readonly #entries: HeapEntry[] = []
+  readonly #byId = new Map<bigint, HeapEntry>()
 
   get size(): number {
     return this.#entries.length
@@ -20,17 +20,17 @@ export class ExpiryHeap {
 
   /** Adds the lease, or moves it to another time. */
   set(id: bigint, dueMs: number): void {
-    const found = this.#byId.get(id)
-    if (found === undefined) {
-      const entry = { id, dueMs, place: this.#entries.length }
+    const existingEntry = this.#byId.get(id)
+    if (existingEntry === undefined) {
+      const entry = { id, dueMs, index: this.#entries.length }
       this.#byId.set(id, entry)
       this.#entries.push(entry)
-      this.#rise(entry)
+      this.#siftUp(entry)
       return
     }
-    found.dueMs = dueMs
-    this.#rise(found)
-    this.#sink(found)
+    existingEntry.dueMs = dueMs
+    this.#siftUp(existingEntry)
+    this.#siftDown(existingEntry)
   }
 
   delete(id: bigint): void {
@@ -40,13 +40,13 @@ export class ExpiryHeap {
     this.#byId.delete(id)
     this.#entries.pop()
     if (entry === last) return
-    this.#put(last, entry.place)
-    this.#rise(last)
-    this.#sink(last)
+    this.#setAt(last, entry.index)
+    this.#siftUp(last)
+    this.#siftDown(last)
   }
 
   /** The lease that is due first, if that is not after `nowMs`. */
-  due(nowMs: number): bigint | undefined {
+  peekDue(nowMs: number): bigint | undefined {
     const first = this.#entries[0]
     return first !== undefined && first.dueMs <= nowMs ? first.id : undefined
   }
@@ -56,31 +56,31 @@ export class ExpiryHeap {
     this.#byId.clear()
   }
 
-  #put(entry: Entry, place: number): void {
-    entry.place = place
-    this.#entries[place] = entry
+  #setAt(entry: HeapEntry, index: number): void {
+    entry.index = index
+    this.#entries[index] = entry
   }
 
-  #rise(entry: Entry): void {
+  #siftUp(entry: HeapEntry): void {
     for (;;) {
-      const { place } = entry
-      const parent = this.#entries[(place - 1) >> 1]
-      if (place === 0 || parent === undefined || parent.dueMs <= entry.dueMs) return
-      this.#put(entry, parent.place)
-      this.#put(parent, place)
+      const { index } = entry
+      const parent = this.#entries[(index - 1) >> 1]
+      if (index === 0 || parent === undefined || parent.dueMs <= entry.dueMs) return
+      this.#setAt(entry, parent.index)
+      this.#setAt(parent, index)
     }
   }
 
-  #sink(entry: Entry): void {
+  #siftDown(entry: HeapEntry): void {
     for (;;) {
-      const { place } = entry
-      const left = this.#entries[2 * place + 1]
-      const right = this.#entries[2 * place + 2]
+      const { index } = entry
+      const left = this.#entries[2 * index + 1]
+      const right = this.#entries[2 * index + 2]
       const child =
         right !== undefined && left !== undefined && right.dueMs < left.dueMs ? right : left
       if (child === undefined || child.dueMs >= entry.dueMs) return
-      this.#put(entry, child.place)
-      this.#put(child, place)
+      this.#setAt(entry, child.index)
+      this.#setAt(child, index)
     }
   }
 }

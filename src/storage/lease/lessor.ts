@@ -16,9 +16,9 @@ import { ExpiryHeap } from './expiry-heap.js'
 /** Above this a TTL in nanoseconds would not fit an int64. */
 const ttlSecondsMax = 9_000_000_000
 /** Leases that one check reports, so that a burst of expiries does not flood the log. */
-const expiredMax = 500
+const expiredPerCheckMax = 500
 /** From this many leases on, a new primary spreads what would expire together... */
-const spreadFrom = 1000
+const spreadThreshold = 1000
 /** ...so that at most this many expire within a second: three quarters of what can be revoked. */
 const spreadPerSecond = 750
 /** What is left of a lease that does not count down: the nanoseconds of an int64, as etcd says. */
@@ -51,13 +51,13 @@ export interface LeaseCheckpoint {
 }
 
 /** The shortest TTL: one and a half elections, since a leader that fails must not cost a lease. */
-export function minTtlSeconds(times: {
+export function minTtlSeconds(timing: {
   electionTimeoutMs: number
   heartbeatIntervalMs: number
 }): number {
-  const ticks = Math.floor(times.electionTimeoutMs / times.heartbeatIntervalMs)
+  const ticks = Math.floor(timing.electionTimeoutMs / timing.heartbeatIntervalMs)
   const minTicks = Math.floor((3 * ticks) / 2)
-  return Math.ceil((minTicks * times.heartbeatIntervalMs) / 1000)
+  return Math.ceil((minTicks * timing.heartbeatIntervalMs) / 1000)
 }
 
 class Lease {
@@ -72,7 +72,7 @@ class Lease {
   /** As latin1 strings, which sort like bytes. */
   readonly keys = new Set<string>()
   /** Renewals that wait for the revocation of this expired lease. */
-  readonly waiting: (() => void)[] = []
+  readonly renewalWaiters: (() => void)[] = []
 
   constructor({ id, ttlSeconds, remainingTtlSeconds }: LeaseRecord) {
     this.id = id
@@ -80,12 +80,12 @@ class Lease {
     this.remainingTtlSeconds = remainingTtlSeconds
   }
 
-  get startSeconds(): number {
+  get countdownSeconds(): number {
     return this.remainingTtlSeconds > 0 ? this.remainingTtlSeconds : this.ttlSeconds
   }
 
-  settle(): void {
-    for (const wake of this.waiting.splice(0)) wake()
+  wakeWaiters(): void {
+    for (const wake of this.renewalWaiters.splice(0)) wake()
   }
 }
 
@@ -124,14 +124,14 @@ export class Lessor {
 
   /** Deletes the keys of the lease and then the lease. */
   revoke(id: bigint): void {
-    const lease = this.#existing(id)
+    const lease = this.#requireLease(id)
     const keys = [...lease.keys].sort()
     if (keys.length > 0) this.#options.deleteKeys(keys.map((key) => Buffer.from(key, 'latin1')))
     for (const key of lease.keys) if (this.#byKey.get(key) === lease) this.#byKey.delete(key)
     this.#byId.delete(id)
     this.#expiries.delete(id)
     this.#checkpoints.delete(id)
-    lease.settle()
+    lease.wakeWaiters()
   }
 
   /** The key now belongs to this lease alone (0: to none). False: there is no such lease. */
@@ -139,9 +139,9 @@ export class Lessor {
     const lease = this.#byId.get(id)
     if (lease === undefined && id !== 0n) return false
     const text = key.toString('latin1')
-    const before = this.#byKey.get(text)
-    if (before === lease) return true
-    before?.keys.delete(text)
+    const previousLease = this.#byKey.get(text)
+    if (previousLease === lease) return true
+    previousLease?.keys.delete(text)
     if (lease === undefined) this.#byKey.delete(text)
     else {
       lease.keys.add(text)
@@ -162,10 +162,10 @@ export class Lessor {
       if (lease === undefined) return undefined
       if (lease.expiresMs > this.#now()) {
         lease.remainingTtlSeconds = 0
-        this.#start(lease, 0)
+        this.#startCountdown(lease, 0)
         return lease.ttlSeconds
       }
-      await new Promise<void>((resolve) => lease.waiting.push(resolve))
+      await new Promise<void>((resolve) => lease.renewalWaiters.push(resolve))
     }
   }
 
@@ -175,7 +175,7 @@ export class Lessor {
    * up the next one meanwhile. A lease that has expired keeps its own: it cannot be renewed, and
    * the next primary would give it all its time again.
    */
-  takeBack(id: bigint): LeaseCheckpoint | undefined {
+  prepareCheckpointReset(id: bigint): LeaseCheckpoint | undefined {
     const lease = this.#byId.get(id)
     if (lease === undefined || lease.expiresMs <= this.#now()) return undefined
     if (lease.remainingTtlSeconds === 0 && !lease.isCheckpointing) return undefined
@@ -190,13 +190,13 @@ export class Lessor {
     const { ttlSeconds, expiresMs, keys } = lease
     const seconds = Math.max(-1, Math.floor((expiresMs - this.#now()) / 1000))
     const remainingSeconds = Math.min(seconds, foreverSeconds)
-    const bytes = [...keys].map((key) => Buffer.from(key, 'latin1'))
-    return { id, ttlSeconds, remainingSeconds, keys: bytes }
+    const keyBuffers = [...keys].map((key) => Buffer.from(key, 'latin1'))
+    return { id, ttlSeconds, remainingSeconds, keys: keyBuffers }
   }
 
   /** Ids, those that expire first in front. */
   leases(): bigint[] {
-    return this.#byExpiry().map(({ id }) => id)
+    return this.#sortedByExpiry().map(({ id }) => id)
   }
 
   /** For the lease bucket. */
@@ -210,7 +210,7 @@ export class Lessor {
 
   /** Puts what the lease bucket holds in the place of everything; keys are attached afterwards. */
   restore(records: Iterable<LeaseRecord>): void {
-    for (const lease of this.#byId.values()) lease.settle()
+    for (const lease of this.#byId.values()) lease.wakeWaiters()
     this.#byId.clear()
     this.#byKey.clear()
     this.#expiries.clear()
@@ -221,8 +221,8 @@ export class Lessor {
   /** This member became leader and has applied all that former leaders committed. */
   promote(extendMs: number): void {
     this.isPrimary = true
-    for (const lease of this.#byId.values()) this.#start(lease, extendMs)
-    if (this.#byId.size >= spreadFrom) this.#spread()
+    for (const lease of this.#byId.values()) this.#startCountdown(lease, extendMs)
+    if (this.#byId.size >= spreadThreshold) this.#spreadExpiries()
   }
 
   demote(): void {
@@ -233,17 +233,17 @@ export class Lessor {
       lease.expiresMs = Number.POSITIVE_INFINITY
       // What is in the log by now is applied before this member is primary again.
       lease.isCheckpointing = false
-      lease.settle()
+      lease.wakeWaiters()
     }
   }
 
   /** Leases to be revoked now. Each is reported once, and again if it is still there later. */
-  expired(limit = expiredMax): bigint[] {
+  takeExpired(limit = expiredPerCheckMax): bigint[] {
     const { expiredRetryMs = 7000 } = this.#options
     const now = this.#now()
     const ids: bigint[] = []
     while (ids.length < limit) {
-      const id = this.#expiries.due(now)
+      const id = this.#expiries.peekDue(now)
       if (id === undefined) break
       this.#expiries.set(id, now + expiredRetryMs)
       ids.push(id)
@@ -252,11 +252,11 @@ export class Lessor {
   }
 
   /** Long leases whose remaining time should go through the log now, and to checkpoint(). */
-  dueCheckpoints(limit = checkpointsMax): LeaseCheckpoint[] {
+  takeDueCheckpoints(limit = checkpointsMax): LeaseCheckpoint[] {
     const now = this.#now()
-    const due: LeaseCheckpoint[] = []
-    while (due.length < limit) {
-      const id = this.#checkpoints.due(now)
+    const checkpoints: LeaseCheckpoint[] = []
+    while (checkpoints.length < limit) {
+      const id = this.#checkpoints.peekDue(now)
       if (id === undefined) break
       // Again, should the entry of the log not come.
       this.#checkpoints.set(id, now + checkpointIntervalMs)
@@ -265,14 +265,14 @@ export class Lessor {
       const remainingTtlSeconds = Math.ceil((lease.expiresMs - now) / 1000)
       if (remainingTtlSeconds >= lease.ttlSeconds) continue
       lease.isCheckpointing = true
-      due.push({ id, remainingTtlSeconds })
+      checkpoints.push({ id, remainingTtlSeconds })
     }
-    return due
+    return checkpoints
   }
 
   /** What a later primary goes on from, in place of the full TTL; 0 takes it back. */
   checkpoint({ id, remainingTtlSeconds }: LeaseCheckpoint): void {
-    const lease = this.#existing(id)
+    const lease = this.#requireLease(id)
     lease.remainingTtlSeconds = remainingTtlSeconds
     lease.isCheckpointing = false
     if (this.isPrimary) this.#scheduleCheckpoint(lease)
@@ -282,7 +282,7 @@ export class Lessor {
     return this.#options.clock.now()
   }
 
-  #existing(id: bigint): Lease {
+  #requireLease(id: bigint): Lease {
     const lease = this.#byId.get(id)
     if (lease === undefined) throw new EtcdError('leaseNotFound')
     return lease
@@ -292,12 +292,12 @@ export class Lessor {
     const ttl = Math.max(ttlSeconds, this.#options.minTtlSeconds)
     const lease = new Lease({ id, ttlSeconds: ttl, remainingTtlSeconds })
     this.#byId.set(id, lease)
-    if (this.isPrimary) this.#start(lease, 0)
+    if (this.isPrimary) this.#startCountdown(lease, 0)
     return { id, ttlSeconds: ttl, remainingTtlSeconds }
   }
 
-  #start(lease: Lease, extendMs: number): void {
-    this.#expireAt(lease, this.#now() + extendMs + lease.startSeconds * 1000)
+  #startCountdown(lease: Lease, extendMs: number): void {
+    this.#expireAt(lease, this.#now() + extendMs + lease.countdownSeconds * 1000)
     this.#scheduleCheckpoint(lease)
   }
 
@@ -307,24 +307,24 @@ export class Lessor {
   }
 
   #scheduleCheckpoint(lease: Lease): void {
-    if (lease.startSeconds * 1000 <= checkpointIntervalMs) this.#checkpoints.delete(lease.id)
+    if (lease.countdownSeconds * 1000 <= checkpointIntervalMs) this.#checkpoints.delete(lease.id)
     else this.#checkpoints.set(lease.id, this.#now() + checkpointIntervalMs)
   }
 
-  #byExpiry(): Lease[] {
-    return [...this.#byId.values()].sort((a, b) => byNumber(a.expiresMs, b.expiresMs))
+  #sortedByExpiry(): Lease[] {
+    return [...this.#byId.values()].sort((a, b) => compareNumbers(a.expiresMs, b.expiresMs))
   }
 
   /** In order of expiry, each lease ends a second or more after the `spreadPerSecond`th before. */
-  #spread(): void {
-    const leases = this.#byExpiry()
+  #spreadExpiries(): void {
+    const leases = this.#sortedByExpiry()
     for (const [i, lease] of leases.entries()) {
-      const earlier = leases[i - spreadPerSecond]
-      if (earlier === undefined) continue
-      this.#expireAt(lease, Math.max(lease.expiresMs, earlier.expiresMs + 1000))
+      const earlierLease = leases[i - spreadPerSecond]
+      if (earlierLease === undefined) continue
+      this.#expireAt(lease, Math.max(lease.expiresMs, earlierLease.expiresMs + 1000))
     }
   }
 }
 
 /** Not a difference: leases that never expire are equal, yet infinity minus itself is no zero. */
-const byNumber = (a: number, b: number): number => (a < b ? -1 : a > b ? 1 : 0)
+const compareNumbers = (a: number, b: number): number => (a < b ? -1 : a > b ? 1 : 0)

@@ -9,19 +9,19 @@ import { WatchBatch } from './watch-event.js'
 /** Event batches that wait at most, as in etcd; more only grows memory for a slow client. */
 const eventBatchesMax = 128
 /** With many watchers so many for each, since one write may concern all of them at once... */
-const batchesAWatcher = 4
+const batchesPerWatcher = 4
 /** ...as long as what they hold is small. */
-const smallBytes = 1024 * 1024
+const smallBacklogBytes = 1024 * 1024
 /** Less for batches of history, which are large and can be made again when there is room... */
 const historyBatchesMax = 8
 /** ...but enough that many watchers do not need a round for every eight. */
-const historyBatchesOfManyMax = 128
+const historyBatchesHardMax = 128
 /** With so many event batches waiting, the client gets those of one watcher together... */
-const joinedFrom = 16
+const mergeThreshold = 16
 /** ...but no more than this with the first: many clients refuse a message of 4 MiB. */
-const joinedBytesMax = 64 * 1024
+const mergedBytesMax = 64 * 1024
 /** Where batches come as fast as they are taken, the places of so many are given up together. */
-const takenMax = 256
+const consumedSlotsMax = 256
 /** Batches of any kind above which no further request should be read. */
 const batchesMax = 1024
 
@@ -33,34 +33,35 @@ export class BatchQueue {
   #eventBatches = 0
   #eventBytes = 0
   readonly #watcherCount: () => number
-  readonly #wakes: Wakes
+  readonly #wakeScheduler: WakeScheduler
   closed = false
   #wakeConsumer: (() => void) | undefined
-  readonly #wakeRequests: (() => void)[] = []
+  readonly #capacityWaiters: (() => void)[] = []
 
-  constructor(watcherCount: () => number, wakes: Wakes) {
+  constructor(watcherCount: () => number, wakeScheduler: WakeScheduler) {
     this.#watcherCount = watcherCount
-    this.#wakes = wakes
+    this.#wakeScheduler = wakeScheduler
   }
 
   /** Whether another event batch may be pushed. */
-  get hasRoomForEvents(): boolean {
+  get canAcceptEvents(): boolean {
     if (this.#eventBatches < eventBatchesMax) return true
     return (
-      this.#eventBatches < batchesAWatcher * this.#watcherCount() && this.#eventBytes < smallBytes
+      this.#eventBatches < batchesPerWatcher * this.#watcherCount() &&
+      this.#eventBytes < smallBacklogBytes
     )
   }
 
   /** How many batches of history may be pushed. */
-  get roomForHistory(): number {
-    const ofMany = Math.min(this.#watcherCount(), historyBatchesOfManyMax)
-    return Math.max(historyBatchesMax, ofMany) - this.#eventBatches
+  get historyCapacity(): number {
+    const perWatcherLimit = Math.min(this.#watcherCount(), historyBatchesHardMax)
+    return Math.max(historyBatchesMax, perWatcherLimit) - this.#eventBatches
   }
 
   /** Events that wait to be taken. */
   get eventCount(): number {
-    const waiting = this.#batches.slice(this.#first, this.#end)
-    return waiting.reduce((sum, batch) => sum + (batch?.events.length ?? 0), 0)
+    const queuedBatches = this.#batches.slice(this.#first, this.#end)
+    return queuedBatches.reduce((sum, batch) => sum + (batch?.events.length ?? 0), 0)
   }
 
   get isEmpty(): boolean {
@@ -70,23 +71,23 @@ export class BatchQueue {
   push(batch: WatchBatch): void {
     if (this.closed) return
     this.#batches[this.#end++] = batch
-    this.#count(batch, 1)
+    this.#updateTotals(batch, 1)
     if (this.#wakeConsumer !== undefined) this.#wake(this.#wakeConsumer)
   }
 
   /** The next batch, if there is one now; more than that if many wait. */
   take(): WatchBatch | undefined {
-    const isBehind = this.#eventBatches >= joinedFrom
+    const isBehind = this.#eventBatches >= mergeThreshold
     const first = this.#takeOne()
     if (!isBehind || first === undefined || first.events.length === 0) return first
     const events = [...first.events]
     let { revision } = first
-    let room = joinedBytesMax
+    let remainingBytes = mergedBytesMax
     for (;;) {
       const next = this.#batches[this.#first]
       if (next === undefined || next.watcher !== first.watcher || next.events.length === 0) break
-      room -= sizeOf(next)
-      if (room < 0) break
+      remainingBytes -= batchSizeBytes(next)
+      if (remainingBytes < 0) break
       for (const event of next.events) events.push(event)
       revision = next.revision
       this.#takeOne()
@@ -101,26 +102,26 @@ export class BatchQueue {
     if (this.#first === this.#end) {
       this.#first = 0
       this.#end = 0
-    } else if (this.#first === takenMax) {
-      this.#batches.splice(0, takenMax)
+    } else if (this.#first === consumedSlotsMax) {
+      this.#batches.splice(0, consumedSlotsMax)
       this.#first = 0
-      this.#end -= takenMax
+      this.#end -= consumedSlotsMax
     }
-    this.#count(batch, -1)
-    if (this.#wakeRequests.length > 0 && this.#length < batchesMax) this.#admitRequests()
+    this.#updateTotals(batch, -1)
+    if (this.#capacityWaiters.length > 0 && this.#length < batchesMax) this.#wakeCapacityWaiters()
     return batch
   }
 
   /** `wake` is called once there is a batch, or never will be. One consumer at a time. */
-  whenFilled(wake: () => void): void {
+  onceReadable(wake: () => void): void {
     if (this.closed || !this.isEmpty) this.#wake(wake)
     else this.#wakeConsumer = wake
   }
 
-  whenRoom(): Promise<void> {
+  waitForCapacity(): Promise<void> {
     if (this.closed || this.#length < batchesMax) return Promise.resolve()
     return new Promise((resolve) => {
-      this.#wakeRequests.push(resolve)
+      this.#capacityWaiters.push(resolve)
     })
   }
 
@@ -133,7 +134,7 @@ export class BatchQueue {
     this.#eventBatches = 0
     this.#eventBytes = 0
     if (this.#wakeConsumer !== undefined) this.#wake(this.#wakeConsumer)
-    this.#admitRequests()
+    this.#wakeCapacityWaiters()
   }
 
   get #length(): number {
@@ -142,21 +143,21 @@ export class BatchQueue {
 
   #wake(consumer: () => void): void {
     this.#wakeConsumer = undefined
-    this.#wakes.add(consumer)
+    this.#wakeScheduler.add(consumer)
   }
 
-  #count(batch: WatchBatch, sign: 1 | -1): void {
+  #updateTotals(batch: WatchBatch, sign: 1 | -1): void {
     if (batch.events.length === 0) return
     this.#eventBatches += sign
-    this.#eventBytes += sign * sizeOf(batch)
+    this.#eventBytes += sign * batchSizeBytes(batch)
   }
 
-  #admitRequests(): void {
-    for (const wake of this.#wakeRequests.splice(0)) wake()
+  #wakeCapacityWaiters(): void {
+    for (const wake of this.#capacityWaiters.splice(0)) wake()
   }
 }
 
-function sizeOf({ events }: WatchBatch): number {
+function batchSizeBytes({ events }: WatchBatch): number {
   let bytes = 0
   for (const { size } of events) bytes += size
   return bytes
@@ -167,18 +168,18 @@ function sizeOf({ events }: WatchBatch): number {
  * that one batch of writes has to tell goes to a client in one piece. A write may concern a
  * thousand of them, so there is one microtask for all and no promise for each.
  */
-export class Wakes {
-  #due: (() => void)[] = []
+export class WakeScheduler {
+  #pending: (() => void)[] = []
 
   /** `wake` is called soon, and not now. It must not throw. */
   add(wake: () => void): void {
-    if (this.#due.length === 0) Promise.resolve().then(this.#run)
-    this.#due.push(wake)
+    if (this.#pending.length === 0) Promise.resolve().then(this.#run)
+    this.#pending.push(wake)
   }
 
   readonly #run = (): void => {
-    const due = this.#due
-    this.#due = []
-    for (const wake of due) wake()
+    const callbacks = this.#pending
+    this.#pending = []
+    for (const wake of callbacks) wake()
   }
 }

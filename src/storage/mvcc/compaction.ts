@@ -12,9 +12,9 @@
 // was through when this one was asked for, as in etcd. One that a restart goes on with may find a
 // part of its records gone, and its hash would accuse this member of corruption.
 import { CompactionHashes, RevisionHasher } from './hash.js'
-import type { Stored } from './key-index.js'
-import { take } from './slab.js'
-import { itemBytes, type StoreState } from './store-state.js'
+import type { StoredRecord } from './key-index.js'
+import { allocateInBlock } from './slab.js'
+import { bucketItemBytes, type StoreState } from './store-state.js'
 
 /** Records a step looks at by default: a millisecond or two, so that requests get their turn. */
 export const recordsPerStep = 2000
@@ -25,7 +25,7 @@ export class Compactor {
   readonly #jobs: CompactionJob[] = []
   /** Everything that a compaction at this revision removes is gone. */
   finishedRevision: number
-  #holders = 0
+  #holdCount = 0
 
   constructor(state: StoreState, finishedRevision: number) {
     this.#state = state
@@ -39,16 +39,16 @@ export class Compactor {
 
   /** `isResumed`: an earlier life of the member has begun with it. */
   schedule(revision: number, { isResumed = false } = {}): void {
-    const previous = this.scheduledRevision
-    const leavesHash = !isResumed && this.#jobs.length === 0
-    this.#jobs.push(new CompactionJob(this.#state, { revision, previous, leavesHash }))
+    const previousRevision = this.scheduledRevision
+    const storesHash = !isResumed && this.#jobs.length === 0
+    this.#jobs.push(new CompactionJob(this.#state, { revision, previousRevision, storesHash }))
   }
 
   /** Nothing is removed until the function that this returns is called. */
   hold(): () => void {
-    this.#holders++
+    this.#holdCount++
     return () => {
-      this.#holders--
+      this.#holdCount--
     }
   }
 
@@ -56,78 +56,81 @@ export class Compactor {
   step(count: number): boolean {
     const job = this.#jobs[0]
     if (job === undefined) return false
-    if (this.#holders > 0) return true
+    if (this.#holdCount > 0) return true
     if (job.step(count)) {
       this.#jobs.shift()
       this.finishedRevision = job.revision
-      if (job.leavesHash) this.hashes.add(job.hasher.result())
+      if (job.storesHash) this.hashes.add(job.hasher.result())
     }
     return this.#jobs.length > 0
   }
 }
 
 /** Removes at once what a compaction lets go, from a state that nobody reads yet. */
-export function removeNow(state: StoreState, revision: number): void {
-  new CompactionJob(state, { revision, previous: -1, leavesHash: false }).step(state.records.length)
+export function compactSync(state: StoreState, revision: number): void {
+  new CompactionJob(state, { revision, previousRevision: -1, storesHash: false }).step(
+    state.records.length,
+  )
 }
 
 interface JobOptions {
   revision: number
   /** Compact revision before; -1: none. */
-  previous: number
-  leavesHash: boolean
+  previousRevision: number
+  storesHash: boolean
 }
 
 class CompactionJob {
   readonly revision: number
-  readonly leavesHash: boolean
+  readonly storesHash: boolean
   readonly hasher: RevisionHasher
   readonly #state: StoreState
-  readonly #kept: Stored[] = []
-  #next = 0
+  readonly #retainedRecords: StoredRecord[] = []
+  #nextIndex = 0
 
-  constructor(state: StoreState, { revision, previous, leavesHash }: JobOptions) {
+  constructor(state: StoreState, { revision, previousRevision, storesHash }: JobOptions) {
     this.#state = state
     this.revision = revision
-    this.leavesHash = leavesHash
-    this.hasher = new RevisionHasher({ hashRevision: revision, compactRevision: previous })
+    this.storesHash = storesHash
+    this.hasher = new RevisionHasher({ hashRevision: revision, compactRevision: previousRevision })
   }
 
   /** Looks at that many records; true when the last one was among them. */
   step(count: number): boolean {
     const { records } = this.#state
-    const end = Math.min(this.#next + count, records.length)
+    const end = Math.min(this.#nextIndex + count, records.length)
     // Below the length, so there is one.
-    for (; this.#next < end; this.#next++) this.#visit(records[this.#next] as Stored)
+    for (; this.#nextIndex < end; this.#nextIndex++)
+      this.#visit(records[this.#nextIndex] as StoredRecord)
     if (end < records.length) return false
-    this.#state.records = this.#kept
+    this.#state.records = this.#retainedRecords
     return true
   }
 
-  #visit(record: Stored): void {
+  #visit(record: StoredRecord): void {
     if (record.main > this.revision) {
-      this.#keep(record)
+      this.#retain(record)
       return
     }
     const { index } = record
     index.compact(this.revision)
-    const isKept = index.oldest === record
-    if (this.leavesHash) this.hasher.add(record, isKept)
-    if (isKept) this.#keep(record)
+    const isRetained = index.oldest === record
+    if (this.storesHash) this.hasher.add(record, isRetained)
+    if (isRetained) this.#retain(record)
     else this.#drop(record)
   }
 
-  #keep(record: Stored): void {
-    this.#kept.push(record)
+  #retain(record: StoredRecord): void {
+    this.#retainedRecords.push(record)
     const { slab } = this.#state
-    if (!record.isInSparseBlock || slab.isFilling(record.home)) return
+    if (!record.isInSparseBlock || slab.isFilling(record.slabBlock)) return
     const block = slab.blockFor(record.size)
-    record.moveTo(block, take(block, record.size))
+    record.moveTo(block, allocateInBlock(block, record.size))
   }
 
-  #drop(record: Stored): void {
+  #drop(record: StoredRecord): void {
     record.release()
-    this.#state.bytes -= itemBytes(record)
+    this.#state.bytes -= bucketItemBytes(record)
     const { index } = record
     // Another index may stand in the tree by now: the key was written again after it was removed.
     if (index.isEmpty && this.#state.tree.get(index.key) === index)

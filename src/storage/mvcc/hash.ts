@@ -10,7 +10,7 @@
 // The rule holds whether or not the compaction has removed anything so far.
 import { crc32c } from '../crc32c.js'
 import { revisionKeySize, tombstoneKeySize } from '../schema.js'
-import type { Stored } from './key-index.js'
+import type { StoredRecord } from './key-index.js'
 
 export interface RevisionHash {
   readonly hash: number
@@ -20,43 +20,43 @@ export interface RevisionHash {
 }
 
 /** Bytes are gathered so that the checksum runs over long pieces; any size gives the same sum. */
-const gatherBytes = 64 * 1024
+const bufferBytes = 64 * 1024
 const bucketName = Buffer.from('key')
 
 export class RevisionHasher {
   readonly #revisions: Omit<RevisionHash, 'hash'>
-  #sum = crc32c(bucketName)
-  readonly #gathered = Buffer.allocUnsafeSlow(gatherBytes)
-  #used = 0
+  #crc = crc32c(bucketName)
+  readonly #buffer = Buffer.allocUnsafeSlow(bufferBytes)
+  #bufferedBytes = 0
 
   constructor(revisions: Omit<RevisionHash, 'hash'>) {
     this.#revisions = revisions
   }
 
   /** Records come in revision order; `isKept`: a compaction at hashRevision would keep this one. */
-  add(record: Stored, isKept: boolean): void {
+  add(record: StoredRecord, isRetained: boolean): void {
     const { main, tombstone } = record
     const { hashRevision, compactRevision } = this.#revisions
     if (main > hashRevision) return
-    if (main <= compactRevision && (tombstone || !isKept)) return
-    if (this.#used + tombstoneKeySize + record.size > gatherBytes) this.#flush()
-    this.#used = writeRevisionKey(this.#gathered, this.#used, record)
-    if (this.#used + record.size <= gatherBytes) {
-      this.#used = record.copyTo(this.#gathered, this.#used)
+    if (main <= compactRevision && (tombstone || !isRetained)) return
+    if (this.#bufferedBytes + tombstoneKeySize + record.size > bufferBytes) this.#flush()
+    this.#bufferedBytes = writeRevisionKey(this.#buffer, this.#bufferedBytes, record)
+    if (this.#bufferedBytes + record.size <= bufferBytes) {
+      this.#bufferedBytes = record.copyTo(this.#buffer, this.#bufferedBytes)
       return
     }
     this.#flush()
-    this.#sum = crc32c(record.encoded, this.#sum)
+    this.#crc = crc32c(record.encoded, this.#crc)
   }
 
   result(): RevisionHash {
     this.#flush()
-    return { hash: this.#sum, ...this.#revisions }
+    return { hash: this.#crc, ...this.#revisions }
   }
 
   #flush(): void {
-    this.#sum = crc32c(this.#gathered.subarray(0, this.#used), this.#sum)
-    this.#used = 0
+    this.#crc = crc32c(this.#buffer.subarray(0, this.#bufferedBytes), this.#crc)
+    this.#bufferedBytes = 0
   }
 }
 
@@ -65,29 +65,34 @@ const recordsPerStep = 10_000
 
 /** Hashes records in one pass. No compaction may remove any of them before it is through. */
 export function* hashSteps(
-  records: readonly Stored[],
+  records: readonly StoredRecord[],
   revisions: { hashRevision: number; compactRevision: number },
 ): Generator<void, RevisionHash, void> {
   const hasher = new RevisionHasher(revisions)
   const { hashRevision, compactRevision } = revisions
   const { length } = records
   // Nothing old is left out for a compaction at hashRevision if that would keep nothing at all.
-  const keptAt = (yield* isAnyAlive(records, hashRevision)) ? hashRevision : compactRevision
+  const retentionRevision = (yield* hasLiveKeyAt(records, hashRevision))
+    ? hashRevision
+    : compactRevision
   for (let i = 0; i < length; i++) {
-    const record = records[i] as Stored // i < length
+    const record = records[i] as StoredRecord // i < length
     if (record.main > hashRevision) break
-    const isOld = record.main <= compactRevision
-    hasher.add(record, !isOld || record.index.newestAt(keptAt) === record)
+    const isCompacted = record.main <= compactRevision
+    hasher.add(record, !isCompacted || record.index.newestAt(retentionRevision) === record)
     if (i % recordsPerStep === recordsPerStep - 1) yield
   }
   return hasher.result()
 }
 
 /** Whether any key exists at a revision. */
-function* isAnyAlive(records: readonly Stored[], revision: number): Generator<void, boolean, void> {
+function* hasLiveKeyAt(
+  records: readonly StoredRecord[],
+  revision: number,
+): Generator<void, boolean, void> {
   const { length } = records
   for (let i = 0; i < length; i++) {
-    const record = records[i] as Stored // i < length
+    const record = records[i] as StoredRecord // i < length
     if (record.main > revision) return false
     if (record.index.at(revision) !== undefined) return true
     if (i % recordsPerStep === recordsPerStep - 1) yield
@@ -99,10 +104,10 @@ function* isAnyAlive(records: readonly Stored[], revision: number): Generator<vo
 export class CompactionHashes {
   #hashes: RevisionHash[] = []
   /** As many as etcd remembers; members compare the newest ones. */
-  static readonly #keptMax = 10
+  static readonly #hashesMax = 10
 
   add(hash: RevisionHash): void {
-    this.#hashes = [...this.#hashes, hash].slice(-CompactionHashes.#keptMax)
+    this.#hashes = [...this.#hashes, hash].slice(-CompactionHashes.#hashesMax)
   }
 
   at(revision: number): RevisionHash | undefined {
@@ -116,13 +121,17 @@ export class CompactionHashes {
 }
 
 /** The bytes of schema.ts's encodeRevision, in place. */
-function writeRevisionKey(target: Buffer, at: number, { main, sub, tombstone }: Stored): number {
-  target.writeUInt32BE(Math.floor(main / 2 ** 32), at)
-  target.writeUInt32BE(main >>> 0, at + 4)
-  target[at + 8] = 0x5f
-  target.writeUInt32BE(0, at + 9)
-  target.writeUInt32BE(sub, at + 13)
-  if (!tombstone) return at + revisionKeySize
-  target[at + revisionKeySize] = 0x74
-  return at + tombstoneKeySize
+function writeRevisionKey(
+  target: Buffer,
+  offset: number,
+  { main, sub, tombstone }: StoredRecord,
+): number {
+  target.writeUInt32BE(Math.floor(main / 2 ** 32), offset)
+  target.writeUInt32BE(main >>> 0, offset + 4)
+  target[offset + 8] = 0x5f
+  target.writeUInt32BE(0, offset + 9)
+  target.writeUInt32BE(sub, offset + 13)
+  if (!tombstone) return offset + revisionKeySize
+  target[offset + revisionKeySize] = 0x74
+  return offset + tombstoneKeySize
 }

@@ -22,16 +22,16 @@ export class IntervalTree<T> {
   #root: Node<T> | undefined
 
   add(start: string, end: string, item: T): void {
-    const found = find(this.#root, start, end)
-    if (found !== undefined) found.items.add(item)
+    const node = findNode(this.#root, start, end)
+    if (node !== undefined) node.items.add(item)
     else this.#root = insert(this.#root, newNode(start, end, item))
   }
 
   delete(start: string, end: string, item: T): void {
-    const found = find(this.#root, start, end)
-    if (found === undefined) return
-    found.items.delete(item)
-    if (found.items.size === 0) this.#root = remove(this.#root, start, end)
+    const node = findNode(this.#root, start, end)
+    if (node === undefined) return
+    node.items.delete(item)
+    if (node.items.size === 0) this.#root = remove(this.#root, start, end)
   }
 
   visit(key: string, visit: (item: T) => void): void {
@@ -47,16 +47,16 @@ function newNode<T>(start: string, end: string, item: T): Node<T> {
 
 /** FNV-1a over the characters, with a last mix so that similar keys differ in the high bits too. */
 function hash(text: string, basis: number): number {
-  let sum = basis
-  for (let i = 0; i < text.length; i++) sum = Math.imul(sum ^ text.charCodeAt(i), 0x01000193)
-  sum = Math.imul(sum ^ (sum >>> 15), 0x2c1b3c6d)
-  return (sum ^ (sum >>> 13)) >>> 0
+  let state = basis
+  for (let i = 0; i < text.length; i++) state = Math.imul(state ^ text.charCodeAt(i), 0x01000193)
+  state = Math.imul(state ^ (state >>> 15), 0x2c1b3c6d)
+  return (state ^ (state >>> 13)) >>> 0
 }
 
 const isBefore = (node: { start: string; end: string }, start: string, end: string): boolean =>
   node.start < start || (node.start === start && node.end < end)
 
-function find<T>(root: Node<T> | undefined, start: string, end: string): Node<T> | undefined {
+function findNode<T>(root: Node<T> | undefined, start: string, end: string): Node<T> | undefined {
   let node = root
   while (node !== undefined && (node.start !== start || node.end !== end)) {
     node = isBefore(node, start, end) ? node.right : node.left
@@ -64,7 +64,7 @@ function find<T>(root: Node<T> | undefined, start: string, end: string): Node<T>
   return node
 }
 
-function measure<T>(node: Node<T>): Node<T> {
+function updateMaxEnd<T>(node: Node<T>): Node<T> {
   let { end } = node
   if (node.left !== undefined && node.left.maxEnd > end) end = node.left.maxEnd
   if (node.right !== undefined && node.right.maxEnd > end) end = node.right.maxEnd
@@ -72,45 +72,45 @@ function measure<T>(node: Node<T>): Node<T> {
   return node
 }
 
-function insert<T>(node: Node<T> | undefined, added: Node<T>): Node<T> {
-  if (node === undefined) return added
-  if (isBefore(node, added.start, added.end)) {
-    node.right = insert(node.right, added)
-    return measure(node.right.priority > node.priority ? rotateLeft(node, node.right) : node)
+function insert<T>(node: Node<T> | undefined, nodeToAdd: Node<T>): Node<T> {
+  if (node === undefined) return nodeToAdd
+  if (isBefore(node, nodeToAdd.start, nodeToAdd.end)) {
+    node.right = insert(node.right, nodeToAdd)
+    return updateMaxEnd(node.right.priority > node.priority ? rotateLeft(node, node.right) : node)
   }
-  node.left = insert(node.left, added)
-  return measure(node.left.priority > node.priority ? rotateRight(node, node.left) : node)
+  node.left = insert(node.left, nodeToAdd)
+  return updateMaxEnd(node.left.priority > node.priority ? rotateRight(node, node.left) : node)
 }
 
 function rotateLeft<T>(node: Node<T>, right: Node<T>): Node<T> {
   node.right = right.left
-  right.left = measure(node)
+  right.left = updateMaxEnd(node)
   return right
 }
 
 function rotateRight<T>(node: Node<T>, left: Node<T>): Node<T> {
   node.left = left.right
-  left.right = measure(node)
+  left.right = updateMaxEnd(node)
   return left
 }
 
 function remove<T>(node: Node<T> | undefined, start: string, end: string): Node<T> | undefined {
   if (node === undefined) return undefined
-  if (node.start === start && node.end === end) return merged(node.left, node.right)
+  if (node.start === start && node.end === end) return merge(node.left, node.right)
   if (isBefore(node, start, end)) node.right = remove(node.right, start, end)
   else node.left = remove(node.left, start, end)
-  return measure(node)
+  return updateMaxEnd(node)
 }
 
 /** One tree out of two, all of `left` being before all of `right`. */
-function merged<T>(left: Node<T> | undefined, right: Node<T> | undefined): Node<T> | undefined {
+function merge<T>(left: Node<T> | undefined, right: Node<T> | undefined): Node<T> | undefined {
   if (left === undefined || right === undefined) return left ?? right
   if (left.priority > right.priority) {
-    left.right = merged(left.right, right)
-    return measure(left)
+    left.right = merge(left.right, right)
+    return updateMaxEnd(left)
   }
-  right.left = merged(left, right.left)
-  return measure(right)
+  right.left = merge(left, right.left)
+  return updateMaxEnd(right)
 }
 
 function visitNode<T>(node: Node<T> | undefined, key: string, visit: (item: T) => void): void {

@@ -14,17 +14,17 @@
 
 import { varintSize } from '../../protocol/etcd/varint.js'
 import {
-  createRevisionOf,
+  decodeCreateRevision,
+  decodeLeaseId,
+  decodeVersion,
   type FieldBytes,
-  headEnd,
   keyFieldSize,
-  leaseOf,
   valueBounds,
-  versionOf,
+  valueFieldOffset,
 } from './key-value.js'
-import type { Block } from './slab.js'
+import type { SlabBlock } from './slab.js'
 
-interface StoredFields {
+interface RecordFields {
   readonly index: KeyIndex
   readonly main: number
   readonly sub: number
@@ -35,46 +35,46 @@ interface StoredFields {
  * One change of one key. There may be millions, so what its bytes say is read from them when
  * somebody asks: with those facts as fields a record took half as much again of V8's heap.
  */
-export class Stored {
+export class StoredRecord {
   /** The key's records, this one among them until a compaction drops it. */
   readonly index: KeyIndex
   readonly main: number
   /** Twice the sub-revision, and one more for a tombstone. */
-  private readonly order: number
+  private readonly subAndTombstone: number
   /** Length of the encoded KeyValue. */
   readonly size: number
-  private block: Block
+  private block: SlabBlock
   private offset: number
 
-  constructor(fields: StoredFields, at: { block: Block; offset: number; size: number }) {
+  constructor(fields: RecordFields, location: { block: SlabBlock; offset: number; size: number }) {
     this.index = fields.index
     this.main = fields.main
-    this.order = 2 * fields.sub + (fields.tombstone ? 1 : 0)
-    this.size = at.size
-    this.block = at.block
-    this.offset = at.offset
+    this.subAndTombstone = 2 * fields.sub + (fields.tombstone ? 1 : 0)
+    this.size = location.size
+    this.block = location.block
+    this.offset = location.offset
   }
 
   get sub(): number {
-    return Math.floor(this.order / 2)
+    return Math.floor(this.subAndTombstone / 2)
   }
 
   get tombstone(): boolean {
-    return this.order % 2 === 1
+    return this.subAndTombstone % 2 === 1
   }
 
   /** 0 for a tombstone. */
   get createRevision(): number {
-    return createRevisionOf(this.fieldBytes)
+    return decodeCreateRevision(this.fieldBytes)
   }
 
   /** 1 when created, one more with each put; 0 for a tombstone. */
   get version(): number {
-    return versionOf(this.fieldBytes)
+    return decodeVersion(this.fieldBytes)
   }
 
   get lease(): bigint {
-    return leaseOf(this.fieldBytes)
+    return decodeLeaseId(this.fieldBytes)
   }
 
   /** The key as a latin1 string; every record of a key has the same one. */
@@ -106,30 +106,30 @@ export class Stored {
 
   /** Size of the encoded bytes before the value and the lease. */
   get headSize(): number {
-    return headEnd(this.fieldBytes) - this.offset
+    return valueFieldOffset(this.fieldBytes) - this.offset
   }
 
   /** Copies the encoded bytes without making a view; returns the offset behind them. */
-  copyTo(target: Buffer, at: number, size = this.size): number {
-    this.block.bytes.copy(target, at, this.offset, this.offset + size)
-    return at + size
+  copyTo(target: Buffer, targetOffset: number, size = this.size): number {
+    this.block.bytes.copy(target, targetOffset, this.offset, this.offset + size)
+    return targetOffset + size
   }
 
   /** A compaction drops this record; its block may become worth leaving. */
   release(): void {
-    this.block.live -= this.size
+    this.block.liveBytes -= this.size
   }
 
   get isInSparseBlock(): boolean {
     return this.block.isSparse
   }
 
-  get home(): Block {
+  get slabBlock(): SlabBlock {
     return this.block
   }
 
   /** Moves the bytes to a block with room, so that the old one can go. */
-  moveTo(block: Block, offset: number): void {
+  moveTo(block: SlabBlock, offset: number): void {
     this.copyTo(block.bytes, offset)
     this.release()
     this.block = block
@@ -138,13 +138,13 @@ export class Stored {
 }
 
 /** Up to here a list of older records is made anew for each, so that it has no room to spare. */
-const exactMax = 16
+const exactCapacityMax = 16
 
 export class KeyIndex {
   readonly key: string
-  latest: Stored | undefined
+  latest: StoredRecord | undefined
   /** One without a list around it: most keys that were changed at all were changed once. */
-  private older: Stored | Stored[] | undefined
+  private older: StoredRecord | StoredRecord[] | undefined
 
   constructor(key: string) {
     this.key = key
@@ -160,47 +160,47 @@ export class KeyIndex {
   }
 
   /** The record must be newer than all others. */
-  append(record: Stored): void {
+  append(record: StoredRecord): void {
     const { latest, older } = this
     this.latest = record
     if (latest === undefined) return
     if (older === undefined) this.older = latest
     else if (!Array.isArray(older)) this.older = [older, latest]
-    else if (older.length < exactMax) this.older = older.concat(latest)
+    else if (older.length < exactCapacityMax) this.older = older.concat(latest)
     else older.push(latest)
   }
 
   /** The newest record at or before a revision, be it a tombstone. */
-  newestAt(main: number): Stored | undefined {
+  newestAt(main: number): StoredRecord | undefined {
     const { latest, older } = this
     if (latest === undefined || latest.main <= main) return latest
-    if (Array.isArray(older)) return older[firstAtLeast(older, main + 1) - 1]
+    if (Array.isArray(older)) return older[revisionLowerBound(older, main + 1) - 1]
     return older !== undefined && older.main <= main ? older : undefined
   }
 
   /** The key's state at a revision; undefined if it does not exist then. */
-  at(main: number): Stored | undefined {
+  at(main: number): StoredRecord | undefined {
     const record = this.newestAt(main)
     return record === undefined || record.tombstone ? undefined : record
   }
 
   /** Visits records of `main` and later, oldest first, until `visit` answers false. */
-  visitSince(main: number, visit: (record: Stored) => boolean): void {
+  visitSince(main: number, visit: (record: StoredRecord) => boolean): void {
     const { latest } = this
     if (latest === undefined || latest.main < main) return
     const older = this.olderList
-    for (let i = firstAtLeast(older, main); i < older.length; i++) {
-      if (!visit(older[i] as Stored)) return // i < length
+    for (let i = revisionLowerBound(older, main); i < older.length; i++) {
+      if (!visit(older[i] as StoredRecord)) return // i < length
     }
     visit(latest)
   }
 
-  get oldest(): Stored | undefined {
+  get oldest(): StoredRecord | undefined {
     const { older } = this
     return (Array.isArray(older) ? older[0] : older) ?? this.latest
   }
 
-  private get olderList(): readonly Stored[] {
+  private get olderList(): readonly StoredRecord[] {
     const { older } = this
     if (older === undefined) return []
     return Array.isArray(older) ? older : [older]
@@ -212,20 +212,20 @@ export class KeyIndex {
    * the next compaction, so that a watcher which starts there sees the deletion.
    */
   compact(main: number): void {
-    const isUseless = (record: Stored) => record.tombstone && record.main < main
+    const isObsolete = (record: StoredRecord) => record.tombstone && record.main < main
     const { latest } = this
     if (latest === undefined) return
     if (latest.main <= main) {
       this.older = undefined
-      if (isUseless(latest)) this.latest = undefined
+      if (isObsolete(latest)) this.latest = undefined
       return
     }
     const older = this.olderList
-    const next = firstAtLeast(older, main + 1)
+    const next = revisionLowerBound(older, main + 1)
     const newest = older[next - 1]
     if (newest === undefined) return
-    const rest = older.slice(isUseless(newest) ? next : next - 1)
-    this.older = rest.length > 1 ? rest : rest[0]
+    const remaining = older.slice(isObsolete(newest) ? next : next - 1)
+    this.older = remaining.length > 1 ? remaining : remaining[0]
   }
 }
 
@@ -245,7 +245,7 @@ export function compareRevisions(a: Revision, b: Revision): number {
 }
 
 /** Index of the first element of at least revision `main`, in a list in revision order. */
-export function firstAtLeast(list: readonly Revision[], main: number): number {
+export function revisionLowerBound(list: readonly Revision[], main: number): number {
   let low = 0
   let high = list.length
   while (low < high) {

@@ -5,7 +5,12 @@
 //     0a key  10 create_revision  18 mod_revision  20 version  2a value  30 lease
 //
 // A tombstone is stored with its key alone.
-import { fieldSize, numberSize, writeField, writeNumber } from '../../protocol/etcd/fields.js'
+import {
+  fieldSize,
+  numberFieldSize,
+  writeField,
+  writeNumberField,
+} from '../../protocol/etcd/field-writer.js'
 import {
   readVarint,
   readVarint64,
@@ -16,14 +21,14 @@ import {
 
 interface KeyValueFields {
   readonly createRevision: number
-  readonly mod: number
+  readonly modRevision: number
   readonly version: number
   readonly lease: bigint
 }
 
 const keyTag = 0x0a
-const createTag = 0x10
-const modTag = 0x18
+const createRevisionTag = 0x10
+const modRevisionTag = 0x18
 const versionTag = 0x20
 const valueTag = 0x2a
 const leaseTag = 0x30
@@ -32,9 +37,9 @@ const bytesFieldSize = (size: number): number => (size === 0 ? 0 : fieldSize(siz
 export function keyValueSize(keySize: number, valueSize: number, fields: KeyValueFields): number {
   return (
     bytesFieldSize(keySize) +
-    numberSize(fields.createRevision) +
-    numberSize(fields.mod) +
-    numberSize(fields.version) +
+    numberFieldSize(fields.createRevision) +
+    numberFieldSize(fields.modRevision) +
+    numberFieldSize(fields.version) +
     bytesFieldSize(valueSize) +
     (fields.lease === 0n ? 0 : 1 + varintSize64(fields.lease))
   )
@@ -43,13 +48,13 @@ export function keyValueSize(keySize: number, valueSize: number, fields: KeyValu
 /** Writes what keyValueSize() measured; returns the offset behind it. */
 export function writeKeyValue(
   target: Uint8Array,
-  at: number,
+  position: number,
   { key, value, fields }: { key: Uint8Array; value: Uint8Array; fields: KeyValueFields },
 ): number {
-  let offset = writeBytes(target, at, keyTag, key)
-  offset = writeNumber(target, offset, createTag, fields.createRevision)
-  offset = writeNumber(target, offset, modTag, fields.mod)
-  offset = writeNumber(target, offset, versionTag, fields.version)
+  let offset = writeBytes(target, position, keyTag, key)
+  offset = writeNumberField(target, offset, createRevisionTag, fields.createRevision)
+  offset = writeNumberField(target, offset, modRevisionTag, fields.modRevision)
+  offset = writeNumberField(target, offset, versionTag, fields.version)
   offset = writeBytes(target, offset, valueTag, value)
   if (fields.lease === 0n) return offset
   target[offset] = leaseTag
@@ -58,8 +63,8 @@ export function writeKeyValue(
 
 export const tombstoneSize = (keySize: number): number => bytesFieldSize(keySize)
 
-export function writeTombstone(target: Uint8Array, at: number, key: Uint8Array): number {
-  return writeBytes(target, at, keyTag, key)
+export function writeTombstone(target: Uint8Array, position: number, key: Uint8Array): number {
+  return writeBytes(target, position, keyTag, key)
 }
 
 /** The bytes of one record, after its key: [start, end) of a block. */
@@ -69,57 +74,60 @@ export interface FieldBytes {
   readonly end: number
 }
 
-export const createRevisionOf = (fields: FieldBytes): number => numberOf(fields, createTag)
-export const versionOf = (fields: FieldBytes): number => numberOf(fields, versionTag)
+export const decodeCreateRevision = (fields: FieldBytes): number =>
+  decodeNumberField(fields, createRevisionTag)
+export const decodeVersion = (fields: FieldBytes): number => decodeNumberField(fields, versionTag)
 
-export function leaseOf(fields: FieldBytes): bigint {
-  const at = fieldAt(fields, leaseTag)
-  return at < 0 ? 0n : readLease({ bytes: fields.bytes, offset: at, end: fields.end })
+export function decodeLeaseId(fields: FieldBytes): bigint {
+  const position = findField(fields, leaseTag)
+  return position < 0 ? 0n : readLease({ bytes: fields.bytes, offset: position, end: fields.end })
 }
 
 /** [start, end) of the value; empty if there is none. */
 export function valueBounds(fields: FieldBytes): [start: number, end: number] {
-  const at = fieldAt(fields, valueTag)
-  if (at < 0) return [fields.end, fields.end]
-  const reader = { bytes: fields.bytes, offset: at + 1, end: fields.end }
-  const size = nextNumber(reader)
-  return [reader.offset, reader.offset + size]
+  const position = findField(fields, valueTag)
+  if (position < 0) return [fields.end, fields.end]
+  const cursor = { bytes: fields.bytes, offset: position + 1, end: fields.end }
+  const size = readNextVarint(cursor)
+  return [cursor.offset, cursor.offset + size]
 }
 
 /** Where value and lease begin, which come last. */
-export function headEnd({ bytes, start, end }: FieldBytes): number {
-  let at = start
-  while (at < end && (bytes[at] as number) < valueTag) {
-    do at++
-    while ((bytes[at] as number) >= 128)
-    at++
+export function valueFieldOffset({ bytes, start, end }: FieldBytes): number {
+  let position = start
+  while (position < end && (bytes[position] as number) < valueTag) {
+    do position++
+    while ((bytes[position] as number) >= 128)
+    position++
   }
-  return at
+  return position
 }
 
 /** Bytes of the key field, behind which the others begin. */
 export const keyFieldSize = (keySize: number): number => bytesFieldSize(keySize)
 
-function numberOf(fields: FieldBytes, tag: number): number {
-  const at = fieldAt(fields, tag)
-  return at < 0 ? 0 : nextNumber({ bytes: fields.bytes, offset: at + 1, end: fields.end })
+function decodeNumberField(fields: FieldBytes, tag: number): number {
+  const position = findField(fields, tag)
+  return position < 0
+    ? 0
+    : readNextVarint({ bytes: fields.bytes, offset: position + 1, end: fields.end })
 }
 
 /** Where the field with that tag begins; -1 if it is left out. Tags rise. */
-function fieldAt({ bytes, start, end }: FieldBytes, tag: number): number {
-  let at = start
-  while (at < end) {
-    const found = bytes[at] as number // within the block
-    if (found === tag) return at
-    if (found > tag) return -1
-    if (found === valueTag) {
-      const reader = { bytes, offset: at + 1, end }
-      at = nextNumber(reader)
-      at += reader.offset
+function findField({ bytes, start, end }: FieldBytes, tag: number): number {
+  let position = start
+  while (position < end) {
+    const currentTag = bytes[position] as number // within the block
+    if (currentTag === tag) return position
+    if (currentTag > tag) return -1
+    if (currentTag === valueTag) {
+      const cursor = { bytes, offset: position + 1, end }
+      position = readNextVarint(cursor)
+      position += cursor.offset
     } else {
-      do at++
-      while ((bytes[at] as number) >= 128)
-      at++
+      do position++
+      while ((bytes[position] as number) >= 128)
+      position++
     }
   }
   return -1
@@ -142,69 +150,70 @@ export function parseKeyValue(
   start = 0,
   end = bytes.length,
 ): ParsedKeyValue | undefined {
-  const reader = { bytes, offset: start, end }
-  const keySize = skipBytes(reader, keyTag)
-  const keyEnd = reader.offset
-  const createRevision = readNumber(reader, createTag)
-  const mod = readNumber(reader, modTag)
-  const version = readNumber(reader, versionTag)
-  const valueSize = skipBytes(reader, valueTag)
-  const lease = readLease(reader)
+  const cursor = { bytes, offset: start, end }
+  const keySize = skipBytes(cursor, keyTag)
+  const keyEnd = cursor.offset
+  const createRevision = readNumberField(cursor, createRevisionTag)
+  const modRevision = readNumberField(cursor, modRevisionTag)
+  const version = readNumberField(cursor, versionTag)
+  const valueSize = skipBytes(cursor, valueTag)
+  const lease = readLease(cursor)
   // A number too large for its type, a wrong order, an explicit zero or a cut all change the size.
-  if (!isSafe(createRevision) || !isSafe(mod) || !isSafe(version)) return undefined
-  const fields = { createRevision, mod, version, lease }
+  if (!isSafeInteger(createRevision) || !isSafeInteger(modRevision) || !isSafeInteger(version))
+    return undefined
+  const fields = { createRevision, modRevision, version, lease }
   if (keyValueSize(keySize, valueSize, fields) !== end - start) return undefined
-  return reader.offset === end ? { keyStart: keyEnd - keySize, keyEnd, fields } : undefined
+  return cursor.offset === end ? { keyStart: keyEnd - keySize, keyEnd, fields } : undefined
 }
 
-const isSafe = Number.isSafeInteger
+const isSafeInteger = Number.isSafeInteger
 
-interface Reader {
+interface Cursor {
   readonly bytes: Uint8Array
   offset: number
   readonly end: number
 }
 
-function readNumber(reader: Reader, tag: number): number {
-  if (!isAt(reader, tag)) return 0
-  reader.offset++
-  return nextNumber(reader)
+function readNumberField(cursor: Cursor, tag: number): number {
+  if (!isAtTag(cursor, tag)) return 0
+  cursor.offset++
+  return readNextVarint(cursor)
 }
 
-const isAt = ({ bytes, offset, end }: Reader, tag: number): boolean =>
+const isAtTag = ({ bytes, offset, end }: Cursor, tag: number): boolean =>
   offset < end && bytes[offset] === tag
 
 /** NaN when it has no end. */
-function nextNumber(reader: Reader): number {
-  const { bytes, offset } = reader
+function readNextVarint(cursor: Cursor): number {
+  const { bytes, offset } = cursor
   const first = bytes[offset]
   if (first !== undefined && first < 0x80) {
-    reader.offset++
+    cursor.offset++
     return first
   }
-  const end = varintEnd(bytes, offset, reader.end)
+  const end = varintEnd(bytes, offset, cursor.end)
   if (end < 0) return Number.NaN
-  reader.offset = end
+  cursor.offset = end
   return readVarint(bytes, offset, end)
 }
 
 /** How many bytes they are; the offset is behind them then. */
-function skipBytes(reader: Reader, tag: number): number {
-  if (!isAt(reader, tag)) return 0
-  reader.offset++
-  const size = nextNumber(reader)
-  reader.offset += size
+function skipBytes(cursor: Cursor, tag: number): number {
+  if (!isAtTag(cursor, tag)) return 0
+  cursor.offset++
+  const size = readNextVarint(cursor)
+  cursor.offset += size
   return size
 }
 
-function readLease(reader: Reader): bigint {
-  if (!isAt(reader, leaseTag)) return 0n
-  const { bytes, offset } = reader
-  const end = varintEnd(bytes, offset + 1, reader.end)
-  reader.offset = end < 0 ? reader.end + 1 : end
+function readLease(cursor: Cursor): bigint {
+  if (!isAtTag(cursor, leaseTag)) return 0n
+  const { bytes, offset } = cursor
+  const end = varintEnd(bytes, offset + 1, cursor.end)
+  cursor.offset = end < 0 ? cursor.end + 1 : end
   return readVarint64(bytes, offset + 1, end)
 }
 
-function writeBytes(target: Uint8Array, at: number, tag: number, bytes: Uint8Array): number {
-  return bytes.length === 0 ? at : writeField(target, at, tag, bytes)
+function writeBytes(target: Uint8Array, position: number, tag: number, bytes: Uint8Array): number {
+  return bytes.length === 0 ? position : writeField(target, position, tag, bytes)
 }

@@ -8,7 +8,7 @@ import {
 } from '../../protocol/etcd/gen/rpc.js'
 
 /** What pairs are filtered and sorted by. */
-export interface Orderable {
+export interface SortableKeyValue {
   readonly key: Buffer
   readonly value: Buffer
   /** Of the last change. */
@@ -19,27 +19,27 @@ export interface Orderable {
 
 /** How many of the lowest keys the request looks at; 0: all. */
 export function fetchLimit(request: RangeRequest): number {
-  const limit = limitOf(request)
-  const isSorted = request.sort_order !== Order.NONE && !isKeyAscending(request)
+  const limit = requestLimit(request)
+  const needsSort = request.sort_order !== Order.NONE && !isKeyAscending(request)
   // One more than asked tells whether there is more. A filter or an order needs the whole range.
-  return limit > 0 && !isSorted && revisionFilter(request) === undefined ? limit + 1 : 0
+  return limit > 0 && !needsSort && revisionFilter(request) === undefined ? limit + 1 : 0
 }
 
 /** `items` are in key order, fetchLimit() of them. */
-export function selected<T extends Orderable>(
+export function filterSortAndLimit<T extends SortableKeyValue>(
   items: T[],
   request: RangeRequest,
 ): { items: T[]; more: boolean } {
-  const limit = limitOf(request)
+  const limit = requestLimit(request)
   const filter = revisionFilter(request)
-  const kept = filter === undefined ? items : items.filter(filter)
-  const sorted = inOrder(kept, request)
-  const more = limit > 0 && sorted.length > limit
-  return { items: more ? sorted.slice(0, limit) : sorted, more }
+  const matches = filter === undefined ? items : items.filter(filter)
+  const sortedItems = sortItems(matches, request)
+  const more = limit > 0 && sortedItems.length > limit
+  return { items: more ? sortedItems.slice(0, limit) : sortedItems, more }
 }
 
 /** 0: no limit. */
-export const limitOf = ({ limit }: RangeRequest): number =>
+export const requestLimit = ({ limit }: RangeRequest): number =>
   limit === '0' ? 0 : Math.max(Number(limit), 0)
 
 function isKeyAscending(request: RangeRequest): boolean {
@@ -49,7 +49,7 @@ function isKeyAscending(request: RangeRequest): boolean {
 /** Undefined: every pair passes. */
 export function revisionFilter(
   request: RangeRequest,
-): ((item: Pick<Orderable, 'main' | 'createRevision'>) => boolean) | undefined {
+): ((item: Pick<SortableKeyValue, 'main' | 'createRevision'>) => boolean) | undefined {
   const { min_mod_revision, max_mod_revision, min_create_revision, max_create_revision } = request
   if (min_mod_revision === '0' && max_mod_revision === '0') {
     if (min_create_revision === '0' && max_create_revision === '0') return undefined
@@ -63,7 +63,7 @@ export function revisionFilter(
     (minCreate === 0 || item.createRevision >= minCreate)
 }
 
-const comparisons: Record<Target, (a: Orderable, b: Orderable) => number> = {
+const comparators: Record<Target, (a: SortableKeyValue, b: SortableKeyValue) => number> = {
   [Target.KEY]: (a, b) => Buffer.compare(a.key, b.key),
   [Target.VERSION]: (a, b) => a.version - b.version,
   [Target.CREATE]: (a, b) => a.createRevision - b.createRevision,
@@ -76,9 +76,9 @@ export function isInKeyOrder({ sort_target: target, sort_order: order }: RangeRe
 }
 
 /** Without an order, a target other than the key still sorts, ascending, as in etcd. */
-function inOrder<T extends Orderable>(items: T[], request: RangeRequest): T[] {
+function sortItems<T extends SortableKeyValue>(items: T[], request: RangeRequest): T[] {
   if (isInKeyOrder(request)) return items
-  const compare = comparisons[request.sort_target]
+  const compare = comparators[request.sort_target]
   const sign = request.sort_order === Order.DESCEND ? -1 : 1
   return items.toSorted((a, b) => sign * compare(a, b))
 }

@@ -1,10 +1,10 @@
 // range.ts: reads of one key or of an interval, at any revision that is kept.
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
-import { firstAtLeast, type Stored } from './key-index.js'
+import { revisionLowerBound, type StoredRecord } from './key-index.js'
 import type { StoreState } from './store-state.js'
 import { openEnd } from './tree-index.js'
 
-export interface RangeAt {
+export interface RangeReadOptions {
   /** 0 or less: the newest. */
   readonly revision?: number
   /** Items wanted; 0 or less: all. */
@@ -17,7 +17,7 @@ export interface RangeAt {
 
 export interface RangeResult {
   /** In key order. */
-  readonly items: Stored[]
+  readonly items: StoredRecord[]
   /** Keys in the interval at that revision, whatever the limit. */
   readonly count: number
 }
@@ -33,25 +33,25 @@ export const endText = (end: Buffer): string =>
 export function readRange(
   state: StoreState,
   { key, end, current }: { key: Buffer; end: Buffer | undefined; current: number },
-  { revision = 0, limit = 0, countOnly = false, isUncounted = false }: RangeAt,
+  { revision = 0, limit = 0, countOnly = false, isUncounted = false }: RangeReadOptions,
 ): RangeResult {
   if (revision > current) throw new EtcdError('futureRevision')
-  const at = revision <= 0 ? current : revision
-  if (at < state.compactRevision) throw new EtcdError('compacted')
+  const readRevision = revision <= 0 ? current : revision
+  if (readRevision < state.compactRevision) throw new EtcdError('compacted')
   const start = keyText(key)
   if (end === undefined) {
-    const item = state.tree.get(start)?.at(at)
+    const item = state.tree.get(start)?.at(readRevision)
     if (item === undefined) return { items: [], count: 0 }
     return { items: countOnly ? [] : [item], count: 1 }
   }
   const interval = { start, end: endText(end) }
   const itemsMax = limit > 0 ? limit : Number.POSITIVE_INFINITY
-  if (at < current) {
-    if (countOnly) return { items: [], count: countPast(state, interval, at) }
-    return readPast(state, interval, { at, itemsMax, isUncounted })
+  if (readRevision < current) {
+    if (countOnly) return { items: [], count: countAtRevision(state, interval, readRevision) }
+    return readAtRevision(state, interval, { at: readRevision, itemsMax, isUncounted })
   }
-  if (countOnly) return { items: [], count: state.tree.liveIn(interval.start, interval.end) }
-  return readNewest(state, interval, itemsMax)
+  if (countOnly) return { items: [], count: state.tree.countLiveIn(interval.start, interval.end) }
+  return readLatest(state, interval, itemsMax)
 }
 
 interface Interval {
@@ -60,44 +60,48 @@ interface Interval {
 }
 
 /** The tree counts live keys itself, so the walk may stop at the limit. */
-function readNewest(state: StoreState, { start, end }: Interval, itemsMax: number): RangeResult {
-  const items: Stored[] = []
+function readLatest(state: StoreState, { start, end }: Interval, itemsMax: number): RangeResult {
+  const items: StoredRecord[] = []
   state.tree.walk(start, end, ({ latest }) => {
     if (latest !== undefined && !latest.tombstone) items.push(latest)
     return items.length < itemsMax
   })
-  const isCut = items.length >= itemsMax
-  return { items, count: isCut ? state.tree.liveIn(start, end) : items.length }
+  const isTruncated = items.length >= itemsMax
+  return { items, count: isTruncated ? state.tree.countLiveIn(start, end) : items.length }
 }
 
-function readPast(
+function readAtRevision(
   state: StoreState,
   interval: Interval,
   { at, itemsMax, isUncounted }: { at: number; itemsMax: number; isUncounted: boolean },
 ): RangeResult {
-  const items: Stored[] = []
+  const items: StoredRecord[] = []
   state.tree.walk(interval.start, interval.end, (index) => {
     const item = index.at(at)
     if (item !== undefined) items.push(item)
     return items.length < itemsMax
   })
-  const isCut = items.length >= itemsMax && !isUncounted
-  return { items, count: isCut ? countPast(state, interval, at) : items.length }
+  const isTruncated = items.length >= itemsMax && !isUncounted
+  return { items, count: isTruncated ? countAtRevision(state, interval, at) : items.length }
 }
 
 /** Looks at the keys of the interval or, where these are fewer, at the changes since. */
-function countPast({ tree, records }: StoreState, { start, end }: Interval, at: number): number {
-  const since = firstAtLeast(records, at + 1)
-  let left = records.length - since
+function countAtRevision(
+  { tree, records }: StoreState,
+  { start, end }: Interval,
+  revision: number,
+): number {
+  const firstChangeIndex = revisionLowerBound(records, revision + 1)
+  let scanBudget = records.length - firstChangeIndex
   let count = 0
   tree.walk(start, end, (index) => {
-    if (index.at(at) !== undefined) count++
-    return left-- > 0
+    if (index.at(revision) !== undefined) count++
+    return scanBudget-- > 0
   })
-  if (left >= 0) return count
-  count = tree.liveIn(start, end)
-  for (let i = since; i < records.length; i++) {
-    const record = records[i] as Stored // i < length
+  if (scanBudget >= 0) return count
+  count = tree.countLiveIn(start, end)
+  for (let i = firstChangeIndex; i < records.length; i++) {
+    const record = records[i] as StoredRecord // i < length
     const { keyText: key, tombstone } = record
     if (key < start || key >= end) continue
     if (tombstone) count++

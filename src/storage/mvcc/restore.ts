@@ -9,11 +9,11 @@
 
 import { CorruptionError } from '../errors.js'
 import { decodeRevision, type RevisionKey } from '../schema.js'
-import { removeNow } from './compaction.js'
-import { compareRevisions, type Revision, Stored } from './key-index.js'
+import { compactSync } from './compaction.js'
+import { compareRevisions, type Revision, StoredRecord } from './key-index.js'
 import { type ParsedKeyValue, parseKeyValue, tombstoneSize } from './key-value.js'
-import { take } from './slab.js'
-import { addToRecords, newStoreState, type StoreState } from './store-state.js'
+import { allocateInBlock } from './slab.js'
+import { appendRecord, newStoreState, type StoreState } from './store-state.js'
 
 /** One item of the key bucket, as it stands in a page: a view of each part would cost more. */
 export interface BucketRecord {
@@ -34,18 +34,18 @@ export interface RestoreOptions {
 }
 
 /** Fewer records are not worth a look. */
-const removalRecordsMin = 10_000
+const compactionRecordsMin = 10_000
 /** Of those that were left the last time: so many more may gather. */
-const removalPart = 0.25
+const compactionGrowthRatio = 0.25
 
 /** Builds the state record by record, so that a file can be read piece by piece. */
 export class Restorer {
   readonly #state = newStoreState()
   readonly #options: RestoreOptions
-  #last: Revision = { main: 0, sub: -1 }
-  #count = 0
+  #lastRevision: Revision = { main: 0, sub: -1 }
+  #recordCount = 0
   /** Records to gather before the next removal. */
-  #recordsMax = removalRecordsMin
+  #nextCompactionAt = compactionRecordsMin
 
   constructor(options: RestoreOptions) {
     this.#options = options
@@ -54,40 +54,50 @@ export class Restorer {
   /** Records come in revision order; their bytes are copied. */
   add(record: BucketRecord): void {
     const revision = decodeRevision(record.bytes, record.keyStart, record.valueStart)
-    if (revision === undefined) throw this.#refusal(record, '17 or 18 bytes of a revision')
-    if (compareRevisions(this.#last, revision) >= 0) throw this.#refusal(record, 'rising revisions')
+    if (revision === undefined) throw this.#corruptionError(record, '17 or 18 bytes of a revision')
+    if (compareRevisions(this.#lastRevision, revision) >= 0)
+      throw this.#corruptionError(record, 'rising revisions')
     if (!addRecord(this.#state, revision, record)) {
-      throw this.#refusal(record, 'a KeyValue that fits its revision')
+      throw this.#corruptionError(record, 'a KeyValue that fits its revision')
     }
-    this.#last = revision
-    this.#count++
-    if (this.#state.records.length >= this.#recordsMax) this.#remove()
+    this.#lastRevision = revision
+    this.#recordCount++
+    if (this.#state.records.length >= this.#nextCompactionAt) this.#compactEarly()
   }
 
-  #remove(): void {
+  #compactEarly(): void {
     const { scheduledCompactRevision = -1, finishedCompactRevision = -1 } = this.#options
     // Those that are newer than the compaction all stay.
-    if (this.#last.main > scheduledCompactRevision) return
+    if (this.#lastRevision.main > scheduledCompactRevision) return
     if (scheduledCompactRevision <= finishedCompactRevision) return
-    removeNow(this.#state, scheduledCompactRevision)
-    this.#recordsMax = this.#state.records.length * (1 + removalPart) + removalRecordsMin
+    compactSync(this.#state, scheduledCompactRevision)
+    this.#nextCompactionAt =
+      this.#state.records.length * (1 + compactionGrowthRatio) + compactionRecordsMin
   }
 
   finish(): StoreState {
     const state = this.#state
-    state.tree.countLive()
+    state.tree.recountLive()
     const { scheduledCompactRevision = -1, finishedCompactRevision = -1 } = this.#options
-    const { main } = this.#last
+    const { main } = this.#lastRevision
     state.compactRevision = finishedCompactRevision
     state.revision = Math.max(1, main, finishedCompactRevision, scheduledCompactRevision)
     return state
   }
 
   /** `offset` counts records here: where they stand in the file is known to who reads it. */
-  #refusal({ bytes, keyStart, valueStart }: BucketRecord, expected: string): CorruptionError {
+  #corruptionError(
+    { bytes, keyStart, valueStart }: BucketRecord,
+    expected: string,
+  ): CorruptionError {
     const { source: file } = this.#options
     const found = `record ${bytes.toString('hex', keyStart, valueStart)}`
-    return new CorruptionError('key bucket of', { file, offset: this.#count, expected, found })
+    return new CorruptionError('key bucket of', {
+      file,
+      offset: this.#recordCount,
+      expected,
+      found,
+    })
   }
 }
 
@@ -98,23 +108,23 @@ function addRecord(
   { bytes, valueStart: start, valueEnd: end }: BucketRecord,
 ): boolean {
   const size = end - start
-  const parsed = size === 0 ? markerAt(start, main) : parseKeyValue(bytes, start, end)
-  if (parsed === undefined) return false
-  const { keyStart, keyEnd, fields } = parsed
-  if (!tombstone && fields.mod !== main) return false
+  const kv = size === 0 ? revisionMarker(start, main) : parseKeyValue(bytes, start, end)
+  if (kv === undefined) return false
+  const { keyStart, keyEnd, fields } = kv
+  if (!tombstone && fields.modRevision !== main) return false
   if (tombstone && size !== tombstoneSize(keyEnd - keyStart)) return false
   const index = state.tree.findOrAdd(bytes.toString('latin1', keyStart, keyEnd))
   const block = state.slab.blockFor(size)
-  const offset = take(block, size)
+  const offset = allocateInBlock(block, size)
   bytes.copy(block.bytes, offset, start, end)
-  const record = new Stored({ index, main, sub, tombstone }, { block, offset, size })
+  const record = new StoredRecord({ index, main, sub, tombstone }, { block, offset, size })
   index.append(record)
-  addToRecords(state, record)
+  appendRecord(state, record)
   return true
 }
 
-const markerAt = (start: number, mod: number): ParsedKeyValue => ({
+const revisionMarker = (start: number, modRevision: number): ParsedKeyValue => ({
   keyStart: start,
   keyEnd: start,
-  fields: { createRevision: 0, mod, version: 0, lease: 0n },
+  fields: { createRevision: 0, modRevision, version: 0, lease: 0n },
 })

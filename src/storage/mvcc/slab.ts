@@ -11,13 +11,13 @@
 /** Large enough that the cost of a block is spread over hundreds of records. */
 const blockSizeBytes = 128 * 1024
 /** A record of at least this size gets its own block; at most an eighth of a block is wasted. */
-const ownBlockSizeBytes = blockSizeBytes / 8
+const dedicatedBlockBytesMin = blockSizeBytes / 8
 
-export class Block {
+export class SlabBlock {
   readonly bytes: Buffer
   /** End of what is taken. Invariant: 0 <= live <= used <= bytes.length. */
-  used = 0
-  live = 0
+  usedBytes = 0
+  liveBytes = 0
 
   constructor(sizeBytes: number) {
     this.bytes = Buffer.allocUnsafeSlow(sizeBytes)
@@ -25,32 +25,32 @@ export class Block {
 
   /** Whether moving the records that are left pays. */
   get isSparse(): boolean {
-    return this.live * 2 < this.bytes.length
+    return this.liveBytes * 2 < this.bytes.length
   }
 }
 
 export class Slab {
-  private current = new Block(0)
+  private current = new SlabBlock(0)
 
   /** A block with room for `sizeBytes` at its `used`; the caller takes them with take(). */
-  blockFor(sizeBytes: number): Block {
-    if (sizeBytes >= ownBlockSizeBytes) return new Block(sizeBytes)
-    if (this.current.used + sizeBytes > this.current.bytes.length) {
-      this.current = new Block(blockSizeBytes)
+  blockFor(sizeBytes: number): SlabBlock {
+    if (sizeBytes >= dedicatedBlockBytesMin) return new SlabBlock(sizeBytes)
+    if (this.current.usedBytes + sizeBytes > this.current.bytes.length) {
+      this.current = new SlabBlock(blockSizeBytes)
     }
     return this.current
   }
 
   /** Whether new records go into that block: it is sparse because it is young. */
-  isFilling(block: Block): boolean {
+  isFilling(block: SlabBlock): boolean {
     return block === this.current
   }
 }
 
 /** Takes that many bytes of a block and says where they start. */
-export function take(block: Block, sizeBytes: number): number {
-  const offset = block.used
-  block.used += sizeBytes
-  block.live += sizeBytes
+export function allocateInBlock(block: SlabBlock, sizeBytes: number): number {
+  const offset = block.usedBytes
+  block.usedBytes += sizeBytes
+  block.liveBytes += sizeBytes
   return offset
 }

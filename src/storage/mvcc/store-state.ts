@@ -3,7 +3,7 @@
 // taken out of `tree` what is still in `records`.
 
 import { revisionKeySize, tombstoneKeySize } from '../schema.js'
-import type { Stored } from './key-index.js'
+import type { StoredRecord } from './key-index.js'
 import { Slab } from './slab.js'
 import { TreeIndex } from './tree-index.js'
 
@@ -11,7 +11,7 @@ export interface StoreState {
   readonly tree: TreeIndex
   readonly slab: Slab
   /** In revision order; only ever appended to. A compaction puts a new list in its place. */
-  records: Stored[]
+  records: StoredRecord[]
   /** Main revision of the newest change; 1 when nothing was ever written. */
   revision: number
   /** Oldest revision that can be read; -1: never compacted. Invariant: <= revision. */
@@ -31,13 +31,13 @@ export function newStoreState(): StoreState {
   }
 }
 
-export function addToRecords(state: StoreState, record: Stored): void {
+export function appendRecord(state: StoreState, record: StoredRecord): void {
   state.records.push(record)
-  state.bytes += itemBytes(record)
+  state.bytes += bucketItemBytes(record)
 }
 
 /** What a record takes in the key bucket, its key included. */
-export function itemBytes({ tombstone, size }: Stored): number {
+export function bucketItemBytes({ tombstone, size }: StoredRecord): number {
   return (tombstone ? tombstoneKeySize : revisionKeySize) + size
 }
 
@@ -54,16 +54,16 @@ export interface StoreMemory {
 const keyHeapBytes = 150
 const recordHeapBytes = 90
 /** A tombstone beside its key. */
-const tombstoneBytes = 4
+const tombstoneOverheadBytes = 4
 
-export function memoryOf({ tree, records, bytes }: StoreState): StoreMemory {
-  const { size, live, characters } = tree
-  const keySize = size === 0 ? 0 : characters / size
+export function estimateMemory({ tree, records, bytes }: StoreState): StoreMemory {
+  const { size, liveCount, totalKeyLength } = tree
+  const averageKeySize = size === 0 ? 0 : totalKeyLength / size
   return {
-    heapBytes: size * keyHeapBytes + characters + records.length * recordHeapBytes,
+    heapBytes: size * keyHeapBytes + totalKeyLength + records.length * recordHeapBytes,
     bufferBytes: bytes,
     // The record, and its place in the answer and in the list of changes.
-    deletionHeapBytes: live * (recordHeapBytes + 16),
-    deletionBufferBytes: live * (keySize + tombstoneBytes),
+    deletionHeapBytes: liveCount * (recordHeapBytes + 16),
+    deletionBufferBytes: liveCount * (averageKeySize + tombstoneOverheadBytes),
   }
 }

@@ -16,40 +16,40 @@ import assert from 'node:assert'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { Compactor, recordsPerStep } from './compaction.js'
 import { hashSteps, type RevisionHash } from './hash.js'
-import { firstAtLeast, KeyIndex, Stored } from './key-index.js'
+import { KeyIndex, revisionLowerBound, StoredRecord } from './key-index.js'
 import { keyValueSize, tombstoneSize, writeKeyValue, writeTombstone } from './key-value.js'
-import { endText, keyText, type RangeAt, type RangeResult, readRange } from './range.js'
+import { endText, keyText, type RangeReadOptions, type RangeResult, readRange } from './range.js'
 import { type BucketRecord, type RestoreOptions, Restorer } from './restore.js'
-import { take } from './slab.js'
+import { allocateInBlock } from './slab.js'
 import {
-  addToRecords,
-  memoryOf,
+  appendRecord,
+  estimateMemory,
   newStoreState,
   type StoreMemory,
   type StoreState,
 } from './store-state.js'
 
 export type { RevisionHash } from './hash.js'
-export type { Stored } from './key-index.js'
-export type { RangeAt, RangeResult } from './range.js'
+export type { StoredRecord } from './key-index.js'
+export type { RangeReadOptions, RangeResult } from './range.js'
 export type { BucketRecord, RestoreOptions } from './restore.js'
 export type { StoreMemory } from './store-state.js'
 
 /** A restore under way. */
-interface Restoring {
+interface RestoreSession {
   /** @throws CorruptionError for a record that no store wrote */
   add(record: BucketRecord): void
-  finish(): void
+  commit(): void
 }
 
 /** Told of each revision when it becomes the newest; the list is not empty and in sub order. */
-type ChangeListener = (changes: readonly Stored[], revision: number) => void
+type ChangeListener = (changes: readonly StoredRecord[], revision: number) => void
 
 export class Store {
   private state: StoreState = newStoreState()
   private compactor = new Compactor(this.state, -1)
   private readonly listeners: ChangeListener[] = []
-  private readonly restoreListeners: ((before: number) => void)[] = []
+  private readonly restoreListeners: ((previousRevision: number) => void)[] = []
   private isWriting = false
 
   /** Main revision of the newest change; 1 at first. */
@@ -73,7 +73,7 @@ export class Store {
 
   /** Keys that exist at the newest revision. */
   get keyCount(): number {
-    return this.state.tree.live
+    return this.state.tree.liveCount
   }
 
   /** Size of all records as items of the key bucket: what a checkpoint will hold, without pages. */
@@ -83,7 +83,7 @@ export class Store {
 
   /** What the store takes of V8's heap and beside it, and what deleting every key would add. */
   get memory(): StoreMemory {
-    return memoryOf(this.state)
+    return estimateMemory(this.state)
   }
 
   get recordCount(): number {
@@ -91,28 +91,28 @@ export class Store {
   }
 
   /** The fastest read: one key at the newest revision. */
-  get(key: Buffer): Stored | undefined {
+  get(key: Buffer): StoredRecord | undefined {
     return this.state.tree.get(keyText(key))?.at(this.state.revision)
   }
 
   /** `end` undefined: one key; one NUL byte: everything from `key` on. */
-  range(key: Buffer, end: Buffer | undefined, at: RangeAt = {}): RangeResult {
-    return readRange(this.state, { key, end, current: this.state.revision }, at)
+  range(key: Buffer, end: Buffer | undefined, options: RangeReadOptions = {}): RangeResult {
+    return readRange(this.state, { key, end, current: this.state.revision }, options)
   }
 
   /** Keys that belong to a lease by their newest put: what the lessor is told after a restore. */
   leasedKeys(): { key: Buffer; lease: bigint }[] {
-    const leased: { key: Buffer; lease: bigint }[] = []
+    const keys: { key: Buffer; lease: bigint }[] = []
     this.state.tree.walkAll(({ latest }) => {
       if (latest !== undefined && latest.lease !== 0n) {
-        leased.push({ key: latest.key, lease: latest.lease })
+        keys.push({ key: latest.key, lease: latest.lease })
       }
     })
-    return leased
+    return keys
   }
 
   /** Visits the records of one key from a revision on, in order, until `visit` answers false. */
-  visitHistory(key: string, since: number, visit: (record: Stored) => boolean): void {
+  visitHistory(key: string, since: number, visit: (record: StoredRecord) => boolean): void {
     this.state.tree.get(key)?.visitSince(since, visit)
   }
 
@@ -121,7 +121,7 @@ export class Store {
     { start, end }: { start: string; end: string },
     since: number,
     /** Told of a key before its records; false: no further key. */
-    { begin, visit }: { begin: () => boolean; visit: (record: Stored) => boolean },
+    { begin, visit }: { begin: () => boolean; visit: (record: StoredRecord) => boolean },
   ): void {
     this.state.tree.walk(start, end, (index) => {
       if (!begin()) return false
@@ -133,7 +133,7 @@ export class Store {
   begin(): WriteTxn {
     assert(!this.isWriting, 'one write transaction at a time')
     this.isWriting = true
-    return new WriteTxn(this.state, this.finish)
+    return new WriteTxn(this.state, this.commit)
   }
 
   onChange(listener: ChangeListener): void {
@@ -141,7 +141,7 @@ export class Store {
   }
 
   /** Told after a restore, with the revision at which the store stood before. */
-  onRestored(listener: (before: number) => void): void {
+  onRestored(listener: (previousRevision: number) => void): void {
     this.restoreListeners.push(listener)
   }
 
@@ -172,12 +172,12 @@ export class Store {
    * removals wait. To be run to its end, or ended by return().
    */
   *hashKvSteps(revision: number): Generator<void, RevisionHash, void> {
-    const { compactRevision, records, revision: newest } = this.state
-    const known = revision > 0 ? this.compactor.hashes.at(revision) : undefined
-    if (known !== undefined) return known
+    const { compactRevision, records, revision: latestRevision } = this.state
+    const cachedHash = revision > 0 ? this.compactor.hashes.at(revision) : undefined
+    if (cachedHash !== undefined) return cachedHash
     if (revision > 0 && revision < compactRevision) throw new EtcdError('compacted')
-    if (revision > newest) throw new EtcdError('futureRevision')
-    const hashRevision = revision === 0 ? newest : revision
+    if (revision > latestRevision) throw new EtcdError('futureRevision')
+    const hashRevision = revision === 0 ? latestRevision : revision
     const release = this.compactor.hold()
     try {
       return yield* hashSteps(records, { hashRevision, compactRevision })
@@ -192,55 +192,55 @@ export class Store {
   }
 
   /** The records of revision `from` and later, in order: a view that nothing later changes. */
-  records(from = 0): Iterable<Stored> {
+  records(from = 0): Iterable<StoredRecord> {
     const { records } = this.state
     const { length } = records
-    const start = firstAtLeast(records, from)
+    const start = revisionLowerBound(records, from)
     return {
       *[Symbol.iterator]() {
-        for (let i = start; i < length; i++) yield records[i] as Stored // i < length
+        for (let i = start; i < length; i++) yield records[i] as StoredRecord // i < length
       },
     }
   }
 
   /** The list behind records(), with the index where `from` begins; it only grows at its end. */
-  recordsFrom(from: number): { list: readonly Stored[]; start: number } {
-    return { list: this.state.records, start: firstAtLeast(this.state.records, from) }
+  recordsFrom(from: number): { list: readonly StoredRecord[]; start: number } {
+    return { list: this.state.records, start: revisionLowerBound(this.state.records, from) }
   }
 
   /**
    * Starts to read a key bucket; finish() puts it in the place of everything. The records come in
    * revision order, and may come piece by piece: until finish() the store is as it was.
    */
-  restoring(options: RestoreOptions): Restoring {
+  beginRestore(options: RestoreOptions): RestoreSession {
     const restorer = new Restorer(options)
     return {
       add: (record) => restorer.add(record),
-      finish: () => this.replace(restorer.finish(), options),
+      commit: () => this.replaceState(restorer.finish(), options),
     }
   }
 
   /** restoring() for records that are there all at once. */
   restore(records: Iterable<BucketRecord>, options: RestoreOptions): void {
-    const restoring = this.restoring(options)
-    for (const record of records) restoring.add(record)
-    restoring.finish()
+    const session = this.beginRestore(options)
+    for (const record of records) session.add(record)
+    session.commit()
   }
 
-  private replace(state: StoreState, options: RestoreOptions): void {
+  private replaceState(state: StoreState, options: RestoreOptions): void {
     assert(!this.isWriting, 'no restore within a write transaction')
     const { finishedCompactRevision = -1, scheduledCompactRevision = -1 } = options
-    const before = this.state.revision
+    const previousRevision = this.state.revision
     this.state = state
     this.compactor = new Compactor(state, finishedCompactRevision)
     if (scheduledCompactRevision > finishedCompactRevision) {
       this.compact(scheduledCompactRevision, { isResumed: true })
     }
-    for (const listener of this.restoreListeners) listener(before)
+    for (const listener of this.restoreListeners) listener(previousRevision)
   }
 
   /** Made once, not for each transaction. */
-  private readonly finish = (changes: readonly Stored[]): void => {
+  private readonly commit = (changes: readonly StoredRecord[]): void => {
     this.isWriting = false
     if (changes.length === 0) return
     this.state.revision++
@@ -255,53 +255,53 @@ export class Store {
  */
 export class WriteTxn {
   private readonly state: StoreState
-  private readonly finish: (changes: readonly Stored[]) => void
-  private readonly changes: Stored[] = []
+  private readonly commit: (changes: readonly StoredRecord[]) => void
+  private readonly changes: StoredRecord[] = []
   private readonly main: number
   private isOpen = true
 
-  constructor(state: StoreState, finish: (changes: readonly Stored[]) => void) {
+  constructor(state: StoreState, commit: (changes: readonly StoredRecord[]) => void) {
     this.state = state
-    this.finish = finish
+    this.commit = commit
     this.main = state.revision + 1
   }
 
-  get changed(): boolean {
+  get hasChanges(): boolean {
     return this.changes.length > 0
   }
 
   /** The revision that an answer inside the transaction carries: raised by the first change. */
   get revision(): number {
-    return this.changed ? this.main : this.main - 1
+    return this.hasChanges ? this.main : this.main - 1
   }
 
-  range(key: Buffer, end: Buffer | undefined, at: RangeAt = {}): RangeResult {
-    return readRange(this.state, { key, end, current: this.revision }, at)
+  range(key: Buffer, end: Buffer | undefined, options: RangeReadOptions = {}): RangeResult {
+    return readRange(this.state, { key, end, current: this.revision }, options)
   }
 
   /** Copies the bytes. The lease (0: none) exists: the caller has checked, and tells the lessor. */
-  put(key: Buffer, value: Buffer, lease: bigint): Stored {
+  put(key: Buffer, value: Buffer, lease: bigint): StoredRecord {
     assert(this.isOpen && key.length > 0, 'put needs an open transaction and a key')
     const { tree } = this.state
     const text = keyText(key)
-    const found = tree.get(text)
-    const before = found?.latest?.tombstone === false ? found.latest : undefined
-    const index = found ?? new KeyIndex(text)
-    const record = this.record(index, before, { key, value, lease })
+    const existingIndex = tree.get(text)
+    const previous = existingIndex?.latest?.tombstone === false ? existingIndex.latest : undefined
+    const index = existingIndex ?? new KeyIndex(text)
+    const record = this.createPutRecord(index, previous, { key, value, lease })
     index.append(record)
-    if (found === undefined) tree.insert(index)
-    else if (before === undefined) tree.adjustLive(text, 1)
-    this.push(record)
+    if (existingIndex === undefined) tree.insert(index)
+    else if (previous === undefined) tree.adjustLive(text, 1)
+    this.addChange(record)
     return record
   }
 
   /** Deletes what is there, in key order, and returns it as it was. */
-  deleteRange(key: Buffer, end: Buffer | undefined): Stored[] {
+  deleteRange(key: Buffer, end: Buffer | undefined): StoredRecord[] {
     assert(this.isOpen, 'deleteRange needs an open transaction')
     const { tree } = this.state
-    const found: Stored[] = []
+    const liveRecords: StoredRecord[] = []
     const collect = ({ latest }: KeyIndex) => {
-      if (latest !== undefined && !latest.tombstone) found.push(latest)
+      if (latest !== undefined && !latest.tombstone) liveRecords.push(latest)
       return true
     }
     const start = keyText(key)
@@ -310,50 +310,53 @@ export class WriteTxn {
       const index = tree.get(start)
       if (index !== undefined) collect(index)
     }
-    for (const before of found) this.bury(before)
-    return found
+    for (const previous of liveRecords) this.addTombstone(previous)
+    return liveRecords
   }
 
   /** Makes the changes the newest revision and tells the watchers. */
-  end(): readonly Stored[] {
+  end(): readonly StoredRecord[] {
     assert(this.isOpen, 'a transaction ends once')
     this.isOpen = false
-    this.finish(this.changes)
+    this.commit(this.changes)
     return this.changes
   }
 
-  private record(
+  private createPutRecord(
     index: KeyIndex,
-    before: Stored | undefined,
+    previous: StoredRecord | undefined,
     { key, value, lease }: { key: Buffer; value: Buffer; lease: bigint },
-  ): Stored {
+  ): StoredRecord {
     const main = this.main
-    const createRevision = before?.createRevision ?? main
-    const version = (before?.version ?? 0) + 1
-    const fields = { createRevision, mod: main, version, lease }
+    const createRevision = previous?.createRevision ?? main
+    const version = (previous?.version ?? 0) + 1
+    const fields = { createRevision, modRevision: main, version, lease }
     const size = keyValueSize(key.length, value.length, fields)
     const block = this.state.slab.blockFor(size)
-    const offset = take(block, size)
+    const offset = allocateInBlock(block, size)
     writeKeyValue(block.bytes, offset, { key, value, fields })
     const sub = this.changes.length
-    return new Stored({ index, main, sub, tombstone: false }, { block, offset, size })
+    return new StoredRecord({ index, main, sub, tombstone: false }, { block, offset, size })
   }
 
-  private bury(before: Stored): void {
-    const { index, key } = before
+  private addTombstone(previous: StoredRecord): void {
+    const { index, key } = previous
     const size = tombstoneSize(key.length)
     const block = this.state.slab.blockFor(size)
-    const offset = take(block, size)
+    const offset = allocateInBlock(block, size)
     writeTombstone(block.bytes, offset, key)
     const revision = { main: this.main, sub: this.changes.length }
-    const record = new Stored({ index, ...revision, tombstone: true }, { block, offset, size })
+    const record = new StoredRecord(
+      { index, ...revision, tombstone: true },
+      { block, offset, size },
+    )
     index.append(record)
     this.state.tree.adjustLive(index.key, -1)
-    this.push(record)
+    this.addChange(record)
   }
 
-  private push(record: Stored): void {
+  private addChange(record: StoredRecord): void {
     this.changes.push(record)
-    addToRecords(this.state, record)
+    appendRecord(this.state, record)
   }
 }

@@ -17,64 +17,64 @@ import { KeyIndex } from './key-index.js'
 export const openEnd = '\uffff'
 
 /** Entries of a leaf, children of an inner node. 64 strings compare in the time of a cache miss. */
-const nodeMax = 64
+const nodeSizeMax = 64
 
-interface Leaf {
+interface LeafNode {
   readonly children: undefined
   readonly keys: string[]
   readonly entries: KeyIndex[]
-  live: number
+  liveCount: number
 }
 
-interface Inner {
-  readonly children: Node[]
+interface InnerNode {
+  readonly children: TreeNode[]
   readonly keys: string[]
   readonly entries: undefined
-  live: number
+  liveCount: number
 }
 
-type Node = Leaf | Inner
+type TreeNode = LeafNode | InnerNode
 
 /** Maps that share the keys, so that none grows so large that its rehash is a pause. */
-const hashShards = 64
+const shardCount = 64
 
 /** What a split leaves to the right of the node that was too full, and where that part begins. */
 interface Split {
   readonly key: string
-  readonly right: Node
+  readonly right: TreeNode
 }
 
 export class TreeIndex {
-  private root: Node = { children: undefined, keys: [], entries: [], live: 0 }
+  private root: TreeNode = { children: undefined, keys: [], entries: [], liveCount: 0 }
   private keyCount = 0
-  private textLength = 0
+  private keyLengthSum = 0
   /** Keys that are in the tree and not in `shards`. */
   private unhashedCount = 0
-  private readonly shards = Array.from({ length: hashShards }, () => new Map<string, KeyIndex>())
+  private readonly shards = Array.from({ length: shardCount }, () => new Map<string, KeyIndex>())
 
   /** Keys with any record, deleted ones included. */
   get size(): number {
     return this.keyCount
   }
 
-  get live(): number {
-    return this.root.live
+  get liveCount(): number {
+    return this.root.liveCount
   }
 
   /** Characters of all keys. */
-  get characters(): number {
-    return this.textLength
+  get totalKeyLength(): number {
+    return this.keyLengthSum
   }
 
   get(key: string): KeyIndex | undefined {
-    const shard = this.shard(key)
-    const hashed = shard.get(key)
-    if (hashed !== undefined || this.unhashedCount === 0) return hashed
-    const found = find(this.root, key)
-    if (found === undefined) return undefined
-    shard.set(key, found)
+    const shard = this.shardFor(key)
+    const hashedIndex = shard.get(key)
+    if (hashedIndex !== undefined || this.unhashedCount === 0) return hashedIndex
+    const existingIndex = findInTree(this.root, key)
+    if (existingIndex === undefined) return undefined
+    shard.set(key, existingIndex)
     this.unhashedCount--
-    return found
+    return existingIndex
   }
 
   /**
@@ -82,67 +82,72 @@ export class TreeIndex {
    * live keys are wrong until countLive().
    */
   findOrAdd(key: string): KeyIndex {
-    const leaf = leafOf(this.root, key)
-    const at = lowerBound(leaf.keys, key)
-    const found = leaf.keys[at] === key ? leaf.entries[at] : undefined
-    if (found !== undefined) return found
+    const leaf = findLeaf(this.root, key)
+    const position = lowerBound(leaf.keys, key)
+    const existingIndex = leaf.keys[position] === key ? leaf.entries[position] : undefined
+    if (existingIndex !== undefined) return existingIndex
     const index = new KeyIndex(key)
     this.unhashedCount++
-    if (leaf.keys.length === nodeMax) this.addToTree(index)
+    if (leaf.keys.length === nodeSizeMax) this.addToTree(index)
     else {
-      insertAt(leaf.keys, at, key)
-      insertAt(leaf.entries, at, index)
+      insertAt(leaf.keys, position, key)
+      insertAt(leaf.entries, position, index)
       this.keyCount++
-      this.textLength += key.length
+      this.keyLengthSum += key.length
     }
     return index
   }
 
-  countLive(): void {
-    countLive(this.root)
+  recountLive(): void {
+    recountSubtree(this.root)
   }
 
   /** The key must be absent; it counts as live when `isLive` says so. */
   insert(index: KeyIndex): void {
-    this.shard(index.key).set(index.key, index)
+    this.shardFor(index.key).set(index.key, index)
     this.addToTree(index)
   }
 
   private addToTree(index: KeyIndex): void {
     const split = insertInto(this.root, index)
     this.keyCount++
-    this.textLength += index.key.length
+    this.keyLengthSum += index.key.length
     if (split === undefined) return
     const { root } = this
-    const live = root.live + split.right.live
-    this.root = { children: [root, split.right], keys: ['', split.key], entries: undefined, live }
+    const liveCount = root.liveCount + split.right.liveCount
+    this.root = {
+      children: [root, split.right],
+      keys: ['', split.key],
+      entries: undefined,
+      liveCount,
+    }
   }
 
   /** Tells that a key which is in the tree came to life (1) or was deleted (-1). */
-  adjustLive(key: string, change: 1 | -1): void {
+  adjustLive(key: string, delta: 1 | -1): void {
     let node = this.root
     for (;;) {
-      node.live += change
+      node.liveCount += delta
       if (node.children === undefined) return
-      node = node.children[childIndex(node.keys, key)] as Node
+      node = node.children[childIndex(node.keys, key)] as TreeNode
     }
   }
 
   /** Takes out a key that is in the tree and not live. */
   remove(key: string): void {
-    if (!this.shard(key).delete(key)) this.unhashedCount--
+    if (!this.shardFor(key).delete(key)) this.unhashedCount--
     removeFrom(this.root, key)
     this.keyCount--
-    this.textLength -= key.length
-    while (this.root.children?.length === 1) this.root = this.root.children[0] as Node
+    this.keyLengthSum -= key.length
+    while (this.root.children?.length === 1) this.root = this.root.children[0] as TreeNode
     if (this.root.children?.length === 0) {
-      this.root = { children: undefined, keys: [], entries: [], live: 0 }
+      this.root = { children: undefined, keys: [], entries: [], liveCount: 0 }
     }
   }
 
   /** Live keys in [start, end) at the newest revision. */
-  liveIn(start: string, end: string): number {
-    return Math.max(0, liveBefore(this.root, end) - liveBefore(this.root, start))
+  countLiveIn(start: string, end: string): number {
+    return Math.max(0, countLiveBefore(this.root, end) - countLiveBefore(this.root, start))
   }
 
   /** Visits the keys in [start, end) in order until `visit` answers false. */
@@ -151,10 +156,10 @@ export class TreeIndex {
   }
 
   /** By the last two characters: neighbors differ there. */
-  private shard(key: string): Map<string, KeyIndex> {
+  private shardFor(key: string): Map<string, KeyIndex> {
     const { length } = key
-    const mixed = length < 2 ? length : key.charCodeAt(length - 1) + 31 * key.charCodeAt(length - 2)
-    return this.shards[mixed % hashShards] as Map<string, KeyIndex> // below hashShards
+    const hash = length < 2 ? length : key.charCodeAt(length - 1) + 31 * key.charCodeAt(length - 2)
+    return this.shards[hash % shardCount] as Map<string, KeyIndex> // below hashShards
   }
 
   walkAll(visit: (index: KeyIndex) => void): void {
@@ -191,133 +196,134 @@ function childIndex(keys: readonly string[], key: string): number {
 }
 
 /** The one leaf where the key is, or would be. */
-function leafOf(root: Node, key: string): Leaf {
+function findLeaf(root: TreeNode, key: string): LeafNode {
   let node = root
-  while (node.children !== undefined) node = node.children[childIndex(node.keys, key)] as Node
+  while (node.children !== undefined) node = node.children[childIndex(node.keys, key)] as TreeNode
   return node
 }
 
-function find(root: Node, key: string): KeyIndex | undefined {
-  const { keys, entries } = leafOf(root, key)
-  const at = lowerBound(keys, key)
-  return keys[at] === key ? entries[at] : undefined
+function findInTree(root: TreeNode, key: string): KeyIndex | undefined {
+  const { keys, entries } = findLeaf(root, key)
+  const position = lowerBound(keys, key)
+  return keys[position] === key ? entries[position] : undefined
 }
 
-function countLive(node: Node): number {
-  node.live = 0
-  if (node.children !== undefined) for (const child of node.children) node.live += countLive(child)
-  else for (const entry of node.entries) if (entry.isLive) node.live++
-  return node.live
+function recountSubtree(node: TreeNode): number {
+  node.liveCount = 0
+  if (node.children !== undefined)
+    for (const child of node.children) node.liveCount += recountSubtree(child)
+  else for (const entry of node.entries) if (entry.isLive) node.liveCount++
+  return node.liveCount
 }
 
-function insertInto(node: Node, index: KeyIndex): Split | undefined {
-  if (index.isLive) node.live++
+function insertInto(node: TreeNode, index: KeyIndex): Split | undefined {
+  if (index.isLive) node.liveCount++
   if (node.children === undefined) {
-    const at = lowerBound(node.keys, index.key)
-    insertAt(node.keys, at, index.key)
-    insertAt(node.entries, at, index)
-    return node.keys.length > nodeMax ? splitLeaf(node, at) : undefined
+    const position = lowerBound(node.keys, index.key)
+    insertAt(node.keys, position, index.key)
+    insertAt(node.entries, position, index)
+    return node.keys.length > nodeSizeMax ? splitLeaf(node, position) : undefined
   }
-  const at = childIndex(node.keys, index.key)
-  const split = insertInto(node.children[at] as Node, index)
+  const position = childIndex(node.keys, index.key)
+  const split = insertInto(node.children[position] as TreeNode, index)
   if (split === undefined) return undefined
-  insertAt(node.keys, at + 1, split.key)
-  insertAt(node.children, at + 1, split.right)
-  return node.keys.length > nodeMax ? splitInner(node, at + 1) : undefined
+  insertAt(node.keys, position + 1, split.key)
+  insertAt(node.children, position + 1, split.right)
+  return node.keys.length > nodeSizeMax ? splitInner(node, position + 1) : undefined
 }
 
 /** What splice() does, without the list of removed items that it makes. */
-function insertAt<T>(list: T[], at: number, item: T): void {
+function insertAt<T>(list: T[], position: number, item: T): void {
   list.push(item)
-  for (let i = list.length - 1; i > at; i--) list[i] = list[i - 1] as T // i > 0
-  list[at] = item
+  for (let i = list.length - 1; i > position; i--) list[i] = list[i - 1] as T // i > 0
+  list[position] = item
 }
 
 /** Keys that come in order fill their leaf: after an insert at the end only that one moves on. */
 const splitPoint = (size: number, insertedAt: number): number =>
   insertedAt === size - 1 ? size - 1 : size >>> 1
 
-function splitLeaf(node: Leaf, insertedAt: number): Split {
+function splitLeaf(node: LeafNode, insertedAt: number): Split {
   const from = splitPoint(node.keys.length, insertedAt)
   const entries = node.entries.splice(from)
   const keys = node.keys.splice(from)
-  const live = entries.reduce((count, entry) => count + (entry.isLive ? 1 : 0), 0)
-  node.live -= live
-  return { key: keys[0] as string, right: { children: undefined, keys, entries, live } }
+  const liveCount = entries.reduce((count, entry) => count + (entry.isLive ? 1 : 0), 0)
+  node.liveCount -= liveCount
+  return { key: keys[0] as string, right: { children: undefined, keys, entries, liveCount } }
 }
 
-function splitInner(node: Inner, insertedAt: number): Split {
+function splitInner(node: InnerNode, insertedAt: number): Split {
   const from = splitPoint(node.keys.length, insertedAt)
   const children = node.children.splice(from)
   const keys = node.keys.splice(from)
-  const live = children.reduce((count, child) => count + child.live, 0)
-  node.live -= live
-  return { key: keys[0] as string, right: { children, keys, entries: undefined, live } }
+  const liveCount = children.reduce((count, child) => count + child.liveCount, 0)
+  node.liveCount -= liveCount
+  return { key: keys[0] as string, right: { children, keys, entries: undefined, liveCount } }
 }
 
-function removeFrom(node: Node, key: string): void {
+function removeFrom(node: TreeNode, key: string): void {
   if (node.children === undefined) {
-    const at = lowerBound(node.keys, key)
-    node.keys.splice(at, 1)
-    node.entries.splice(at, 1)
+    const position = lowerBound(node.keys, key)
+    node.keys.splice(position, 1)
+    node.entries.splice(position, 1)
     return
   }
-  const at = childIndex(node.keys, key)
-  const child = node.children[at] as Node
+  const position = childIndex(node.keys, key)
+  const child = node.children[position] as TreeNode
   removeFrom(child, key)
-  if (child.keys.length === 0) dropChild(node, at)
-  else if (child.keys.length < nodeMax / 4) joinWithNeighbor(node, at)
+  if (child.keys.length === 0) dropChild(node, position)
+  else if (child.keys.length < nodeSizeMax / 4) mergeWithSibling(node, position)
 }
 
-function dropChild(node: Inner, at: number): void {
-  node.keys.splice(at, 1)
-  node.children.splice(at, 1)
+function dropChild(node: InnerNode, position: number): void {
+  node.keys.splice(position, 1)
+  node.children.splice(position, 1)
 }
 
 /** Keeps half-empty nodes from piling up; skipped when both would not fit comfortably into one. */
-function joinWithNeighbor(node: Inner, at: number): void {
-  const leftAt = at > 0 ? at - 1 : at
-  const left = node.children[leftAt]
-  const right = node.children[leftAt + 1]
+function mergeWithSibling(node: InnerNode, position: number): void {
+  const leftPosition = position > 0 ? position - 1 : position
+  const left = node.children[leftPosition]
+  const right = node.children[leftPosition + 1]
   if (left === undefined || right === undefined) return
-  if (left.keys.length + right.keys.length > nodeMax / 2) return
+  if (left.keys.length + right.keys.length > nodeSizeMax / 2) return
   if (left.children === undefined) {
     left.keys.push(...right.keys)
     left.entries.push(...(right.entries ?? []))
   } else {
     // The first key of an inner node is never compared; in the middle of one it has to be real.
-    left.keys.push(node.keys[leftAt + 1] as string, ...right.keys.slice(1))
+    left.keys.push(node.keys[leftPosition + 1] as string, ...right.keys.slice(1))
     left.children.push(...(right.children ?? []))
   }
-  left.live += right.live
-  dropChild(node, leftAt + 1)
+  left.liveCount += right.liveCount
+  dropChild(node, leftPosition + 1)
 }
 
-function liveBefore(root: Node, key: string): number {
+function countLiveBefore(root: TreeNode, key: string): number {
   let node = root
-  let live = 0
+  let liveCount = 0
   while (node.children !== undefined) {
-    const at = childIndex(node.keys, key)
-    for (let i = 0; i < at; i++) live += (node.children[i] as Node).live
-    node = node.children[at] as Node
+    const position = childIndex(node.keys, key)
+    for (let i = 0; i < position; i++) liveCount += (node.children[i] as TreeNode).liveCount
+    node = node.children[position] as TreeNode
   }
   const end = lowerBound(node.keys, key)
-  for (let i = 0; i < end; i++) if (node.entries[i]?.isLive) live++
-  return live
+  for (let i = 0; i < end; i++) if (node.entries[i]?.isLive) liveCount++
+  return liveCount
 }
 
-interface Walk {
+interface WalkParams {
   readonly start: string
   readonly end: string
   readonly visit: (index: KeyIndex) => boolean
 }
 
-function walkNode(node: Node, walk: Walk): boolean {
+function walkNode(node: TreeNode, walk: WalkParams): boolean {
   const { start, end, visit } = walk
   if (node.children !== undefined) {
     for (let i = childIndex(node.keys, start); i < node.children.length; i++) {
       if (i > 0 && (node.keys[i] as string) >= end) return false
-      if (!walkNode(node.children[i] as Node, walk)) return false
+      if (!walkNode(node.children[i] as TreeNode, walk)) return false
     }
     return true
   }

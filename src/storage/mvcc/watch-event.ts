@@ -4,33 +4,33 @@
 // A write may concern a thousand watchers, so there are as many batches for it: they are all of one
 // shape, and what is said of a watcher again and again is kept ready with it.
 import {
-  type Encoded,
+  type EncodedMessage,
   fieldSize,
-  numberSize,
-  writeEncoded,
-  writeNumber,
-} from '../../protocol/etcd/fields.js'
+  numberFieldSize,
+  writeMessageField,
+  writeNumberField,
+} from '../../protocol/etcd/field-writer.js'
 import { writeVarint } from '../../protocol/etcd/varint.js'
-import type { Stored } from './key-index.js'
+import type { StoredRecord } from './key-index.js'
 import type { Store } from './store.js'
 
 const typeTag = 0x08
 const kvTag = 0x12
 const prevTag = 0x1a
 /** Of the pair. */
-const modTag = 0x18
+const modRevisionTag = 0x18
 
 /** An mvccpb.Event, which is written straight into the answers. */
-export class WatchEvent implements Encoded {
-  readonly kv: Stored
+export class WatchEvent implements EncodedMessage {
+  readonly kv: StoredRecord
   /** The pair before the event; only for watchers that asked, and unless created or compacted. */
-  readonly prev: Stored | undefined
+  readonly prev: StoredRecord | undefined
   readonly size: number
 
-  constructor(kv: Stored, prev: Stored | undefined) {
+  constructor(kv: StoredRecord, prev: StoredRecord | undefined) {
     this.kv = kv
     this.prev = prev
-    const kvSize = kv.tombstone ? kv.size + numberSize(kv.main) : kv.size
+    const kvSize = kv.tombstone ? kv.size + numberFieldSize(kv.main) : kv.size
     this.size =
       (kv.tombstone ? 2 : 0) + fieldSize(kvSize) + (prev === undefined ? 0 : fieldSize(prev.size))
   }
@@ -41,15 +41,15 @@ export class WatchEvent implements Encoded {
 
   copyTo(target: Buffer, start: number): number {
     const { kv, prev } = this
-    let at = start
+    let offset = start
     if (kv.tombstone) {
       // It is stored with its key alone, which the revision follows here.
-      at = writeNumber(target, at, typeTag, 1)
-      target[at] = kvTag
-      at = writeVarint(target, at + 1, kv.size + numberSize(kv.main))
-      at = writeNumber(target, kv.copyTo(target, at), modTag, kv.main)
-    } else at = writeEncoded(target, at, kvTag, kv)
-    return prev === undefined ? at : writeEncoded(target, at, prevTag, prev)
+      offset = writeNumberField(target, offset, typeTag, 1)
+      target[offset] = kvTag
+      offset = writeVarint(target, offset + 1, kv.size + numberFieldSize(kv.main))
+      offset = writeNumberField(target, kv.copyTo(target, offset), modRevisionTag, kv.main)
+    } else offset = writeMessageField(target, offset, kvTag, kv)
+    return prev === undefined ? offset : writeMessageField(target, offset, prevTag, prev)
   }
 }
 
@@ -57,7 +57,7 @@ export class WatchEvent implements Encoded {
 export const noWatchId = -1n
 
 /** Whose events they are, as an answer says it. */
-export interface Addressee {
+export interface WatcherRef {
   readonly id: bigint
   /** The id as the varint that stands for it in a message. */
   readonly idVarint: Uint8Array
@@ -68,18 +68,18 @@ export interface Addressee {
 /** One WatchResponse to be. */
 export class WatchBatch {
   /** undefined: a failed create, or an answer to a progress request. */
-  readonly watcher: Addressee | undefined
+  readonly watcher: WatcherRef | undefined
   /** For the header; 0 in a cancel because of compaction. */
   readonly revision: number
   /** Whole revisions in order; empty for created, canceled and progress. Shared: do not change. */
   readonly events: readonly WatchEvent[]
-  readonly notice: Notice | undefined
+  readonly notice: WatcherNotice | undefined
 
   constructor(
-    watcher: Addressee | undefined,
+    watcher: WatcherRef | undefined,
     revision: number,
     events: readonly WatchEvent[],
-    notice?: Notice,
+    notice?: WatcherNotice,
   ) {
     this.watcher = watcher
     this.revision = revision
@@ -95,7 +95,7 @@ export class WatchBatch {
 export const noEvents: readonly WatchEvent[] = []
 
 /** What an answer says of the watcher itself. */
-interface Notice {
+interface WatcherNotice {
   readonly created?: true
   readonly canceled?: true
   readonly cancelReason?: string
@@ -109,11 +109,11 @@ interface Notice {
  */
 export class SharedEvents {
   readonly #store: Store
-  readonly #change: Stored
-  #plain: WatchEvent[] | undefined
+  readonly #change: StoredRecord
+  #withoutPrev: WatchEvent[] | undefined
   #withPrev: WatchEvent[] | undefined
 
-  constructor(store: Store, change: Stored) {
+  constructor(store: Store, change: StoredRecord) {
     this.#store = store
     this.#change = change
   }
@@ -121,11 +121,11 @@ export class SharedEvents {
   /** A list of the one event, to be shared as it is. */
   list(prevKv: boolean): WatchEvent[] {
     if (prevKv) {
-      this.#withPrev ??= [new WatchEvent(this.#change, previousOf(this.#store, this.#change))]
+      this.#withPrev ??= [new WatchEvent(this.#change, previousRecord(this.#store, this.#change))]
       return this.#withPrev
     }
-    this.#plain ??= [new WatchEvent(this.#change, undefined)]
-    return this.#plain
+    this.#withoutPrev ??= [new WatchEvent(this.#change, undefined)]
+    return this.#withoutPrev
   }
 
   get(prevKv: boolean): WatchEvent {
@@ -134,7 +134,7 @@ export class SharedEvents {
 }
 
 /** The pair as it was one revision before; nothing for a create, nor below the compact revision. */
-function previousOf(store: Store, { index, main, tombstone, createRevision }: Stored) {
+function previousRecord(store: Store, { index, main, tombstone, createRevision }: StoredRecord) {
   const isCreate = !tombstone && createRevision === main
   return isCreate || main - 1 < store.compactRevision ? undefined : index.at(main - 1)
 }

@@ -7,37 +7,37 @@
 //
 // Nothing here has a clock: the server calls sync() when it is asked to, and every so often (etcd:
 // 100 ms) for watchers that are behind, and the streams' progressTick().
-import { Wakes } from './batch-queue.js'
+import { WakeScheduler } from './batch-queue.js'
 import { IntervalTree } from './interval-tree.js'
-import type { Stored } from './key-index.js'
+import type { StoredRecord } from './key-index.js'
 import type { Store } from './store.js'
 import { noEvents, SharedEvents, WatchBatch, type WatchEvent } from './watch-event.js'
 import { readHistory } from './watch-history.js'
-import { isFiltered, type Watcher, type WatcherHome } from './watcher.js'
+import { isFiltered, type Watcher, type WatchStreamState } from './watcher.js'
 
 /** Records since a watcher's place that are looked at right away; more are left to a round. */
-const recordsAtOnce = 100
+const immediateSyncRecordsMax = 100
 /** Watchers that one round serves, as in etcd. */
 const watchersPerRound = 512
 
 export class WatchHub {
   /** Of all streams. */
-  readonly wakes = new Wakes()
+  readonly wakeScheduler = new WakeScheduler()
   readonly store: Store
   readonly #synced = new WatcherGroup()
   /**
    * Streams with watchers that are not synced, in the order in which they get their turn. A stream
    * without room costs the others one look, however many of its watchers are behind.
    */
-  readonly #line = new Set<WatcherHome>()
+  readonly #unsyncedStreams = new Set<WatchStreamState>()
   /** Watchers that are behind the newest revision. */
   unsyncedCount = 0
-  #askForRound: (() => void) | undefined
+  #requestSync: (() => void) | undefined
 
   constructor(store: Store) {
     this.store = store
     store.onChange((changes, revision) => this.#notify(changes, revision))
-    store.onRestored((before) => this.storeRestored(before))
+    store.onRestored((previousRevision) => this.handleRestore(previousRevision))
   }
 
   get watcherCount(): number {
@@ -46,46 +46,52 @@ export class WatchHub {
 
   /** Events that are on their way to their clients. */
   get pendingEventCount(): number {
-    const homes = new Set([...this.#synced.list().map(({ home }) => home), ...this.#line])
-    return [...homes].reduce((sum, { queue }) => sum + queue.eventCount, 0)
+    const streams = new Set([
+      ...this.#synced.list().map(({ stream }) => stream),
+      ...this.#unsyncedStreams,
+    ])
+    return [...streams].reduce((sum, { queue }) => sum + queue.eventCount, 0)
   }
 
   add(watcher: Watcher): void {
-    if (watcher.nextRevision > this.store.revision) this.#toSynced(watcher)
-    else this.#toUnsynced(watcher)
+    if (watcher.nextRevision > this.store.revision) this.#markSynced(watcher)
+    else this.#markUnsynced(watcher)
   }
 
   remove(watcher: Watcher): void {
     this.#synced.delete(watcher)
-    this.#leaveLine(watcher)
-    watcher.home.watchers.delete(watcher.options.id)
+    this.#removeUnsynced(watcher)
+    watcher.stream.watchers.delete(watcher.options.id)
   }
 
   /** Ends every watcher and tells its client why. */
   cancelAll(reason: string): void {
     const { revision } = this.store
-    const behind = [...this.#line].flatMap((home) => [...home.behind])
-    for (const watcher of [...this.#synced.list(), ...behind]) {
+    const unsyncedWatchers = [...this.#unsyncedStreams].flatMap((stream) => [
+      ...stream.unsyncedWatchers,
+    ])
+    for (const watcher of [...this.#synced.list(), ...unsyncedWatchers]) {
       this.remove(watcher)
-      const told = { canceled: true, cancelReason: reason } as const
-      watcher.home.queue.push(new WatchBatch(watcher.options, revision, noEvents, told))
+      const notice = { canceled: true, cancelReason: reason } as const
+      watcher.stream.queue.push(new WatchBatch(watcher.options, revision, noEvents, notice))
     }
   }
 
   /** One round over unsynced watchers that have room; true if another round has work to do now. */
   sync(): boolean {
-    this.#tellHistory(this.#nextInLine(this.#line))
-    return this.#nextInLine(this.#line).length > 0
+    this.#sendHistory(this.#selectForSync(this.#unsyncedStreams))
+    return this.#selectForSync(this.#unsyncedStreams).length > 0
   }
 
   /** `ask` has sync() called soon, and not now: a stream has nothing else to hand out. */
-  onBehind(ask: () => void): void {
-    this.#askForRound = ask
+  onSyncNeeded(requestSync: () => void): void {
+    this.#requestSync = requestSync
   }
 
   /** A round in which one stream comes first. */
-  syncStream(home: WatcherHome): void {
-    if (home.behind.size > 0) this.#tellHistory(this.#nextInLine(startingWith(home, this.#line)))
+  syncStream(stream: WatchStreamState): void {
+    if (stream.unsyncedWatchers.size > 0)
+      this.#sendHistory(this.#selectForSync(startingWith(stream, this.#unsyncedStreams)))
   }
 
   /**
@@ -93,13 +99,13 @@ export class WatchHub {
    * is somebody who calls sync(): a thousand clients that come back in one turn of the event loop
    * share it, and others get their turn before it.
    */
-  feed(home: WatcherHome): void {
-    const [first] = home.behind
+  refillStream(stream: WatchStreamState): void {
+    const [first] = stream.unsyncedWatchers
     if (first === undefined) return
     const { list, start } = this.store.recordsFrom(first.nextRevision)
-    if (this.#askForRound === undefined || list.length - start <= recordsAtOnce) {
-      this.syncStream(home)
-    } else this.#askForRound()
+    if (this.#requestSync === undefined || list.length - start <= immediateSyncRecordsMax) {
+      this.syncStream(stream)
+    } else this.#requestSync()
   }
 
   /**
@@ -107,136 +113,136 @@ export class WatchHub {
    * batch each. The first one decides where the pass over the history begins, so those that are
    * further behind keep their place in the line and get a later round.
    */
-  #nextInLine(line: Iterable<WatcherHome>): Watcher[] {
-    const chosen: Watcher[] = []
-    let from: number | undefined
-    for (const { queue, behind } of line) {
-      let room = queue.roomForHistory
-      if (room <= 0) continue
-      for (const watcher of behind) {
-        from ??= watcher.nextRevision
-        if (watcher.nextRevision < from) continue
-        chosen.push(watcher)
-        if (chosen.length === watchersPerRound) return chosen
-        if (--room === 0) break
+  #selectForSync(streams: Iterable<WatchStreamState>): Watcher[] {
+    const watchers: Watcher[] = []
+    let scanStartRevision: number | undefined
+    for (const { queue, unsyncedWatchers } of streams) {
+      let capacity = queue.historyCapacity
+      if (capacity <= 0) continue
+      for (const watcher of unsyncedWatchers) {
+        scanStartRevision ??= watcher.nextRevision
+        if (watcher.nextRevision < scanStartRevision) continue
+        watchers.push(watcher)
+        if (watchers.length === watchersPerRound) return watchers
+        if (--capacity === 0) break
       }
     }
-    return chosen
+    return watchers
   }
 
   /**
    * The store was replaced by a newer one: what lies between is told from its records. `before` is
    * the revision up to which every synced watcher was told.
    */
-  storeRestored(before: number): void {
+  handleRestore(previousRevision: number): void {
     for (const watcher of this.#synced.list()) {
       this.#synced.delete(watcher)
-      watcher.nextRevision = Math.max(watcher.nextRevision, before + 1)
+      watcher.nextRevision = Math.max(watcher.nextRevision, previousRevision + 1)
       this.add(watcher)
     }
   }
 
-  #toSynced(watcher: Watcher): void {
-    this.#leaveLine(watcher)
+  #markSynced(watcher: Watcher): void {
+    this.#removeUnsynced(watcher)
     this.#synced.add(watcher)
   }
 
   /** To the end of the line, behind the other watchers of its stream. */
-  #toUnsynced(watcher: Watcher): void {
+  #markUnsynced(watcher: Watcher): void {
     this.#synced.delete(watcher)
-    this.#leaveLine(watcher)
-    const { home } = watcher
-    home.behind.add(watcher)
+    this.#removeUnsynced(watcher)
+    const { stream } = watcher
+    stream.unsyncedWatchers.add(watcher)
     this.unsyncedCount++
-    this.#line.add(home)
+    this.#unsyncedStreams.add(stream)
   }
 
-  #leaveLine(watcher: Watcher): void {
-    const { home } = watcher
-    if (!home.behind.delete(watcher)) return
+  #removeUnsynced(watcher: Watcher): void {
+    const { stream } = watcher
+    if (!stream.unsyncedWatchers.delete(watcher)) return
     this.unsyncedCount--
-    if (home.behind.size === 0) this.#line.delete(home)
+    if (stream.unsyncedWatchers.size === 0) this.#unsyncedStreams.delete(stream)
   }
 
-  #notify(changes: readonly Stored[], revision: number): void {
+  #notify(changes: readonly StoredRecord[], revision: number): void {
     if (this.#synced.size === 0) return
-    const concerned: Watcher[] = []
+    const matchingWatchers: Watcher[] = []
     const [first] = changes
     if (first !== undefined && changes.length === 1) {
       const events = new SharedEvents(this.store, first)
       this.#synced.visit(first.keyText, (watcher) => {
-        if (isTold(watcher, first, revision)) concerned.push(watcher)
+        if (shouldDeliver(watcher, first, revision)) matchingWatchers.push(watcher)
       })
       // A list that nobody appends to can be shared like the event in it.
-      for (const watcher of concerned) {
-        this.#tell(watcher, revision, events.list(watcher.options.prevKv))
+      for (const watcher of matchingWatchers) {
+        this.#deliver(watcher, revision, events.list(watcher.options.prevKv))
       }
       return
     }
     for (const change of changes) {
       const events = new SharedEvents(this.store, change)
       this.#synced.visit(change.keyText, (watcher) => {
-        if (!isTold(watcher, change, revision)) return
+        if (!shouldDeliver(watcher, change, revision)) return
         const event = events.get(watcher.options.prevKv)
-        if (watcher.pending !== undefined) watcher.pending.push(event)
+        if (watcher.pendingEvents !== undefined) watcher.pendingEvents.push(event)
         else {
-          watcher.pending = [event]
-          concerned.push(watcher)
+          watcher.pendingEvents = [event]
+          matchingWatchers.push(watcher)
         }
       })
     }
-    for (const watcher of concerned) {
-      const events = watcher.pending ?? []
-      watcher.pending = undefined
-      this.#tell(watcher, revision, events)
+    for (const watcher of matchingWatchers) {
+      const events = watcher.pendingEvents ?? []
+      watcher.pendingEvents = undefined
+      this.#deliver(watcher, revision, events)
     }
   }
 
   /** Tells a synced watcher of a revision, or parks it. */
-  #tell(watcher: Watcher, revision: number, events: readonly WatchEvent[]): void {
-    if (watcher.home.queue.hasRoomForEvents) {
+  #deliver(watcher: Watcher, revision: number, events: readonly WatchEvent[]): void {
+    if (watcher.stream.queue.canAcceptEvents) {
       watcher.nextRevision = revision + 1
       send(watcher, revision, events)
     } else {
       watcher.nextRevision = revision
-      this.#toUnsynced(watcher)
+      this.#markUnsynced(watcher)
     }
   }
 
   /** Gives each of them a batch of history, or ends those whose history is compacted. */
-  #tellHistory(watchers: readonly Watcher[]): void {
+  #sendHistory(watchers: readonly Watcher[]): void {
     const { compactRevision, revision } = this.store
-    const served = watchers.filter((watcher) => {
+    const activeWatchers = watchers.filter((watcher) => {
       if (watcher.nextRevision >= compactRevision) return true
-      this.#endCompacted(watcher, compactRevision)
+      this.#cancelCompacted(watcher, compactRevision)
       return false
     })
-    for (const { home } of served) {
+    for (const { stream } of activeWatchers) {
       // Served now, so the others come first the next time.
-      if (this.#line.delete(home)) this.#line.add(home)
+      if (this.#unsyncedStreams.delete(stream)) this.#unsyncedStreams.add(stream)
     }
-    for (const [watcher, { events, next }] of readHistory(this.store, served)) {
-      watcher.nextRevision = next ?? revision + 1
+    for (const [watcher, { events, nextRevision }] of readHistory(this.store, activeWatchers)) {
+      watcher.nextRevision = nextRevision ?? revision + 1
       if (events.length > 0) send(watcher, revision, events)
-      if (next === undefined) this.#toSynced(watcher)
-      else this.#toUnsynced(watcher)
+      if (nextRevision === undefined) this.#markSynced(watcher)
+      else this.#markUnsynced(watcher)
     }
   }
 
-  #endCompacted(watcher: Watcher, compactRevision: number): void {
+  #cancelCompacted(watcher: Watcher, compactRevision: number): void {
     this.remove(watcher)
-    const told = { canceled: true, compactRevision } as const
-    watcher.home.queue.push(new WatchBatch(watcher.options, 0, noEvents, told))
+    const notice = { canceled: true, compactRevision } as const
+    watcher.stream.queue.push(new WatchBatch(watcher.options, 0, noEvents, notice))
   }
 }
 
-function isTold(watcher: Watcher, change: Stored, revision: number): boolean {
+function shouldDeliver(watcher: Watcher, change: StoredRecord, revision: number): boolean {
   return revision >= watcher.nextRevision && !isFiltered(watcher, change)
 }
 
 function send(watcher: Watcher, revision: number, events: readonly WatchEvent[]): void {
-  watcher.isQuiet = false
-  watcher.home.queue.push(new WatchBatch(watcher.options, revision, events))
+  watcher.isIdle = false
+  watcher.stream.queue.push(new WatchBatch(watcher.options, revision, events))
 }
 
 function* startingWith<T>(first: T, rest: Iterable<T>): Generator<T, void, void> {

@@ -5,35 +5,40 @@
 // A batch carries all that a WatchResponse needs except the ids of cluster and member.
 import assert from 'node:assert'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
-import { varint64 } from '../../protocol/etcd/varint.js'
+import { encodeVarint64 } from '../../protocol/etcd/varint.js'
 import { BatchQueue } from './batch-queue.js'
 import { endText, keyText } from './range.js'
 import type { Store } from './store.js'
 import { noEvents, noWatchId, WatchBatch } from './watch-event.js'
 import type { WatchHub } from './watch-hub.js'
-import { type WatchCreate, type WatchCreated, Watcher, type WatcherHome } from './watcher.js'
+import {
+  type WatchCreateOptions,
+  type WatchCreateResult,
+  Watcher,
+  type WatchStreamState,
+} from './watcher.js'
 
 export class WatchStream implements AsyncIterable<WatchBatch> {
   readonly #store: Store
   readonly #hub: WatchHub
   readonly #watchers = new Map<bigint, Watcher>()
   readonly #queue: BatchQueue
-  readonly #home: WatcherHome
+  readonly #state: WatchStreamState
   #nextId = 0n
 
   constructor(hub: WatchHub) {
     this.#store = hub.store
     this.#hub = hub
-    this.#queue = new BatchQueue(() => this.#watchers.size, hub.wakes)
-    this.#home = { queue: this.#queue, watchers: this.#watchers, behind: new Set() }
+    this.#queue = new BatchQueue(() => this.#watchers.size, hub.wakeScheduler)
+    this.#state = { queue: this.#queue, watchers: this.#watchers, unsyncedWatchers: new Set() }
   }
 
   /** Starts a watcher, or says why not; the client is told by the next batch in either case. */
-  create(request: WatchCreate): WatchCreated {
+  create(request: WatchCreateOptions): WatchCreateResult {
     assert(!this.#queue.closed, 'a closed watch stream takes no watchers')
-    const failed = this.#refusal(request)
-    if (failed !== undefined) return this.refuse(failed)
-    const watcher = this.#watcher(request)
+    const failureReason = this.#rejectionReason(request)
+    if (failureReason !== undefined) return this.rejectCreate(failureReason)
+    const watcher = this.#createWatcher(request)
     const { id: watchId } = watcher.options
     this.#watchers.set(watchId, watcher)
     const { revision } = this.#store
@@ -43,10 +48,10 @@ export class WatchStream implements AsyncIterable<WatchBatch> {
   }
 
   /** Tells of a failed create; for reasons that only the caller knows, such as permissions. */
-  refuse(reason: string): WatchCreated {
+  rejectCreate(reason: string): WatchCreateResult {
     const { revision } = this.#store
-    const told = { created: true, canceled: true, cancelReason: reason } as const
-    this.#queue.push(new WatchBatch(undefined, revision, noEvents, told))
+    const notice = { created: true, canceled: true, cancelReason: reason } as const
+    this.#queue.push(new WatchBatch(undefined, revision, noEvents, notice))
     return { watchId: noWatchId, failed: reason }
   }
 
@@ -62,28 +67,28 @@ export class WatchStream implements AsyncIterable<WatchBatch> {
 
   /** Answers with the newest revision, if the client was told everything up to it. */
   requestProgress(): void {
-    this.#hub.syncStream(this.#home)
+    this.#hub.syncStream(this.#state)
     const watchers = [...this.#watchers.values()]
-    if (watchers.length === 0 || !watchers.every((watcher) => this.#isCurrent(watcher))) return
+    if (watchers.length === 0 || !watchers.every((watcher) => this.#isCaughtUp(watcher))) return
     this.#queue.push(new WatchBatch(undefined, this.#store.revision, noEvents))
   }
 
   /** A progress interval is over: tells the watchers that asked for it and had no event in it. */
   progressTick(): void {
-    if (!this.#queue.hasRoomForEvents) return
+    if (!this.#queue.canAcceptEvents) return
     const { revision } = this.#store
     for (const watcher of this.#watchers.values()) {
       if (!watcher.options.progressNotify) continue
-      if (watcher.isQuiet && this.#isCurrent(watcher)) {
+      if (watcher.isIdle && this.#isCaughtUp(watcher)) {
         this.#queue.push(new WatchBatch(watcher.options, revision, noEvents))
       }
-      watcher.isQuiet = true
+      watcher.isIdle = true
     }
   }
 
   /** Resolves when answers to further requests find room; await it before reading one. */
-  whenRoom(): Promise<void> {
-    return this.#queue.whenRoom()
+  waitForCapacity(): Promise<void> {
+    return this.#queue.waitForCapacity()
   }
 
   close(): void {
@@ -93,7 +98,7 @@ export class WatchStream implements AsyncIterable<WatchBatch> {
 
   /** The next batch if there is one now; makes room for watchers that are behind. */
   take(): WatchBatch | undefined {
-    if (this.#queue.isEmpty) this.#hub.feed(this.#home)
+    if (this.#queue.isEmpty) this.#hub.refillStream(this.#state)
     return this.#queue.take()
   }
 
@@ -105,8 +110,8 @@ export class WatchStream implements AsyncIterable<WatchBatch> {
    * `wake` is called when take() is worth another try, or the stream is closed; not before this
    * call has returned, and once. One consumer at a time.
    */
-  whenFilled(wake: () => void): void {
-    this.#queue.whenFilled(wake)
+  onceReadable(wake: () => void): void {
+    this.#queue.onceReadable(wake)
   }
 
   async next(): Promise<IteratorResult<WatchBatch, undefined>> {
@@ -114,7 +119,7 @@ export class WatchStream implements AsyncIterable<WatchBatch> {
       const batch = this.take()
       if (batch !== undefined) return { done: false, value: batch }
       if (this.isClosed) return { done: true, value: undefined }
-      await new Promise<void>((resolve) => this.whenFilled(resolve))
+      await new Promise<void>((resolve) => this.onceReadable(resolve))
     }
   }
 
@@ -129,12 +134,17 @@ export class WatchStream implements AsyncIterable<WatchBatch> {
   }
 
   /** All events up to the newest revision are delivered or queued, and it has begun to watch. */
-  #isCurrent(watcher: Watcher): boolean {
+  #isCaughtUp(watcher: Watcher): boolean {
     return watcher.isSynced && watcher.options.startRevision <= this.#store.revision
   }
 
-  #refusal({ key, end, startRevision = 0, watchId = 0n }: WatchCreate): string | undefined {
-    if (end !== undefined && end.length > 0 && keyText(firstKey(key)) >= endText(end)) {
+  #rejectionReason({
+    key,
+    end,
+    startRevision = 0,
+    watchId = 0n,
+  }: WatchCreateOptions): string | undefined {
+    if (end !== undefined && end.length > 0 && keyText(normalizeStartKey(key)) >= endText(end)) {
       return 'mvcc: watcher range is empty'
     }
     if (startRevision < 0) return new EtcdError('compacted').message
@@ -144,28 +154,32 @@ export class WatchStream implements AsyncIterable<WatchBatch> {
     return undefined
   }
 
-  #watcher(request: WatchCreate): Watcher {
+  #createWatcher(request: WatchCreateOptions): Watcher {
     const { end, startRevision = 0, prevKv = false, progressNotify = false } = request
     const { noPut = false, noDelete = false } = request.filters ?? {}
-    const id = this.#idFor(request.watchId ?? 0n)
+    const id = this.#assignId(request.watchId ?? 0n)
     const options = {
       id,
-      idVarint: varint64(id),
+      idVarint: encodeVarint64(id),
       fragment: request.fragment ?? false,
-      key: keyText(firstKey(request.key)),
+      key: keyText(normalizeStartKey(request.key)),
       end: end === undefined || end.length === 0 ? undefined : endText(end),
-      ...{ startRevision, prevKv, progressNotify, noPut, noDelete },
+      startRevision,
+      prevKv,
+      progressNotify,
+      noPut,
+      noDelete,
     }
     const nextRevision = startRevision === 0 ? this.#store.revision + 1 : startRevision
-    return new Watcher(options, this.#home, nextRevision)
+    return new Watcher(options, this.#state, nextRevision)
   }
 
-  #idFor(asked: bigint): bigint {
-    if (asked !== 0n) return asked
+  #assignId(requestedId: bigint): bigint {
+    if (requestedId !== 0n) return requestedId
     while (this.#watchers.has(this.#nextId)) this.#nextId++
     return this.#nextId++
   }
 }
 
 /** No key means the first one that can exist. */
-const firstKey = (key: Buffer): Buffer => (key.length === 0 ? Buffer.alloc(1) : key)
+const normalizeStartKey = (key: Buffer): Buffer => (key.length === 0 ? Buffer.alloc(1) : key)

@@ -8,10 +8,10 @@
 // A synced watcher is told of each revision as it is made; an unsynced one is told from the
 // records, in batches, when its stream has room.
 import type { BatchQueue } from './batch-queue.js'
-import type { Stored } from './key-index.js'
-import type { Addressee, WatchEvent } from './watch-event.js'
+import type { StoredRecord } from './key-index.js'
+import type { WatchEvent, WatcherRef } from './watch-event.js'
 
-export interface WatchCreate {
+export interface WatchCreateOptions {
   /** Empty: from the first key on. */
   readonly key: Buffer
   /** undefined: one key; one NUL byte: everything from `key` on. */
@@ -28,14 +28,14 @@ export interface WatchCreate {
 }
 
 /** What create() decided; the same is told to the client by a batch. */
-export interface WatchCreated {
+export interface WatchCreateResult {
   /** -1 for a failed create. */
   readonly watchId: bigint
   /** Why it failed, in etcd's words. */
   readonly failed?: string
 }
 
-interface WatcherOptions extends Addressee {
+interface WatcherOptions extends WatcherRef {
   readonly key: string
   /** undefined: one key. */
   readonly end: string | undefined
@@ -48,39 +48,39 @@ interface WatcherOptions extends Addressee {
 }
 
 /** What the watchers of one stream share. */
-export interface WatcherHome {
+export interface WatchStreamState {
   /** Where their batches go. */
   readonly queue: BatchQueue
   /** All of them, by id; a watcher that ends leaves. */
   readonly watchers: Map<bigint, Watcher>
   /** Those that are not synced. */
-  readonly behind: Set<Watcher>
+  readonly unsyncedWatchers: Set<Watcher>
 }
 
 export class Watcher {
   readonly options: WatcherOptions
-  readonly home: WatcherHome
+  readonly stream: WatchStreamState
   /**
    * Told of every matching event before this revision. While synced it may lag behind, because
    * events that do not match do not move it.
    */
   nextRevision: number
   /** No event since the last progress tick. */
-  isQuiet = true
+  isIdle = true
   /** Events of the revision that is being handed around. */
-  pending: WatchEvent[] | undefined
+  pendingEvents: WatchEvent[] | undefined
 
-  constructor(options: WatcherOptions, home: WatcherHome, nextRevision: number) {
+  constructor(options: WatcherOptions, stream: WatchStreamState, nextRevision: number) {
     this.options = options
-    this.home = home
+    this.stream = stream
     this.nextRevision = nextRevision
   }
 
   get isSynced(): boolean {
-    return !this.home.behind.has(this)
+    return !this.stream.unsyncedWatchers.has(this)
   }
 }
 
-export function isFiltered({ options }: Watcher, { tombstone }: Stored): boolean {
+export function isFiltered({ options }: Watcher, { tombstone }: StoredRecord): boolean {
   return tombstone ? options.noDelete : options.noPut
 }

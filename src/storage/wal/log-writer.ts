@@ -16,15 +16,15 @@
 // repeated, and the data be gone), so the log is broken and refuses everything.
 import assert from 'node:assert/strict'
 import type { FileHandle } from '../../platform/files.js'
-import { isFull } from '../../platform/system-error.js'
+import { isDiskFullError } from '../../platform/system-error.js'
 import type { ConfState, Entry, HardState } from '../../protocol/etcd/gen/raft.js'
 import { NoSpaceError, WalBrokenError } from '../errors.js'
 import { RecordWriter, type SnapshotPosition, type WalMetadata } from './record.js'
 import {
   defaultSegmentBytes,
+  describeSegment,
   type Segment,
-  segmentOf,
-  unfinishedName,
+  tempSegmentName,
   type WalOptions,
   zeroTail,
 } from './segment.js'
@@ -51,7 +51,7 @@ export interface Wal {
   close(): Promise<void>
 }
 
-interface LogWriterParts {
+interface LogWriterDeps {
   dir: string
   options: WalOptions
   metadata: WalMetadata
@@ -63,7 +63,7 @@ interface LogWriterParts {
 }
 
 /** One call that waits for its records to be written. */
-interface Save {
+interface PendingSave {
   state?: HardState
   entries: readonly Entry[]
   snapshot?: SnapshotPosition & { confState?: ConfState }
@@ -79,8 +79,8 @@ const batchBytesMax = 8 * 1024 * 1024
  * Over zeros that are on disk a sync takes less than half the time it takes in a hole of the file,
  * where the file system has to note, safely as well, which blocks now belong to it.
  */
-const fillBytes = 512 * 1024
-const zeros = Buffer.alloc(fillBytes)
+const zeroFillBytes = 512 * 1024
+const zeros = Buffer.alloc(zeroFillBytes)
 
 /** Like etcd's --max-wals: older segments than that go once nobody can need them. */
 const segmentsKept = 5
@@ -95,32 +95,32 @@ export class LogWriter implements Wal {
   readonly #segments: Segment[]
   readonly #frames: RecordWriter
   #handle: FileHandle
-  #end: number
-  #filled = 0
+  #endOffset: number
+  #zeroFilledEnd = 0
   lastIndex: number
   #state: HardState
-  #held: HardState | undefined
-  #queue: Save[] = []
+  #deferredState: HardState | undefined
+  #queue: PendingSave[] = []
   /** Last index once the queue is written. Invariant: what is queued is contiguous. */
   #queuedIndex: number
   bytesWritten = 0
-  #isUnsynced = false
-  #running: Promise<void> | undefined
+  #hasUnsyncedWrites = false
+  #flushLoop: Promise<void> | undefined
   #closing: Promise<void> | undefined
-  #broken: WalBrokenError | undefined
+  #brokenError: WalBrokenError | undefined
 
-  constructor(parts: LogWriterParts) {
-    this.#dir = parts.dir
-    this.#options = parts.options
-    this.#segmentBytes = parts.options.segmentBytes ?? defaultSegmentBytes
-    this.#metadata = parts.metadata
-    this.#segments = [...parts.segments]
-    this.#handle = parts.handle
-    this.#end = parts.end.offset
-    this.#frames = new RecordWriter(parts.end.crc)
-    this.lastIndex = parts.lastIndex ?? 0
+  constructor(deps: LogWriterDeps) {
+    this.#dir = deps.dir
+    this.#options = deps.options
+    this.#segmentBytes = deps.options.segmentBytes ?? defaultSegmentBytes
+    this.#metadata = deps.metadata
+    this.#segments = [...deps.segments]
+    this.#handle = deps.handle
+    this.#endOffset = deps.end.offset
+    this.#frames = new RecordWriter(deps.end.crc)
+    this.lastIndex = deps.lastIndex ?? 0
     this.#queuedIndex = this.lastIndex
-    this.#state = parts.state ?? emptyState
+    this.#state = deps.state ?? emptyState
   }
 
   async save(
@@ -129,16 +129,16 @@ export class LogWriter implements Wal {
     sync: boolean,
   ): Promise<void> {
     this.#assertUsable()
-    const kept = state === undefined || isEmptyState(state) ? undefined : state
+    const stateToSave = state === undefined || isEmptyState(state) ? undefined : state
     if (entries.length === 0) {
-      if (kept === undefined) return
+      if (stateToSave === undefined) return
       if (!sync && this.#queue.length === 0) {
-        this.#held = kept
+        this.#deferredState = stateToSave
         return
       }
     }
-    this.#queuedIndex = lastOf(entries, this.#queuedIndex)
-    await this.#enqueue({ ...(kept && { state: kept }), entries, sync })
+    this.#queuedIndex = lastIndexAfterAppend(entries, this.#queuedIndex)
+    await this.#enqueue({ ...(stateToSave && { state: stateToSave }), entries, sync })
   }
 
   async saveSnapshot(snapshot: SnapshotPosition & { confState?: ConfState }): Promise<void> {
@@ -150,10 +150,10 @@ export class LogWriter implements Wal {
   async release(index: number): Promise<void> {
     this.#assertUsable()
     // The last segment that begins before `index` holds its entry; a reader starts there.
-    const needed = this.#segments.findLastIndex((segment) => segment.index < index)
-    const surplus = Math.min(needed, this.#segments.length - segmentsKept)
-    if (surplus <= 0) return
-    for (const { name } of this.#segments.splice(0, surplus)) {
+    const firstNeeded = this.#segments.findLastIndex((segment) => segment.index < index)
+    const removableCount = Math.min(firstNeeded, this.#segments.length - segmentsKept)
+    if (removableCount <= 0) return
+    for (const { name } of this.#segments.splice(0, removableCount)) {
       await this.#options.files.remove(`${this.#dir}/${name}`)
       // One at a time: a crash must not leave a gap, which a reader would take for damage.
       await this.#options.files.syncDir(this.#dir)
@@ -162,182 +162,184 @@ export class LogWriter implements Wal {
   }
 
   close(): Promise<void> {
-    this.#closing ??= this.#finish()
+    this.#closing ??= this.#flushAndClose()
     return this.#closing
   }
 
-  async #finish(): Promise<void> {
+  async #flushAndClose(): Promise<void> {
     try {
-      if (this.#held !== undefined || this.#isUnsynced) {
-        if (this.#broken === undefined) await this.#enqueue({ entries: [], sync: true })
+      if (this.#deferredState !== undefined || this.#hasUnsyncedWrites) {
+        if (this.#brokenError === undefined) await this.#enqueue({ entries: [], sync: true })
       }
     } catch (error) {
       // Nobody waits for these records: whoever does was told by the call that saved them.
       this.#options.log.warn('closing WAL with its last state unsaved', { error: String(error) })
     }
-    await this.#running
+    await this.#flushLoop
     await this.#handle.close()
   }
 
   #assertUsable(): void {
-    if (this.#broken !== undefined) throw this.#broken
+    if (this.#brokenError !== undefined) throw this.#brokenError
     if (this.#closing !== undefined) throw new Error(`wal ${this.#dir} is closed`)
   }
 
-  #enqueue(save: Omit<Save, 'resolve' | 'reject'>): Promise<void> {
+  #enqueue(save: Omit<PendingSave, 'resolve' | 'reject'>): Promise<void> {
     return new Promise((resolve, reject) => {
       this.#queue.push({ ...save, resolve, reject })
-      this.#running ??= this.#run()
+      this.#flushLoop ??= this.#flushQueue()
     })
   }
 
-  async #run(): Promise<void> {
+  async #flushQueue(): Promise<void> {
     // Saves of the same turn go out together.
     await undefined
     try {
       while (this.#queue.length > 0) await this.#writeBatch()
     } catch (error) {
-      this.#break('append', error)
+      this.#markBroken('append', error)
     }
-    this.#running = undefined
+    this.#flushLoop = undefined
   }
 
   async #writeBatch(): Promise<void> {
     const frames = this.#frames
     const crcBefore = frames.crc
-    const held = this.#held
-    if (held !== undefined) frames.state(held)
+    const deferredState = this.#deferredState
+    if (deferredState !== undefined) frames.addState(deferredState)
     const batch = this.#encodeBatch()
     const sync = batch.some((save) => save.sync)
     try {
-      await this.#handle.write([frames.bytes], this.#end)
-      if (this.#end + frames.length > this.#filled) await this.#fill(this.#end + frames.length)
+      await this.#handle.write([frames.bytes], this.#endOffset)
+      if (this.#endOffset + frames.length > this.#zeroFilledEnd)
+        await this.#zeroFill(this.#endOffset + frames.length)
     } catch (error) {
       frames.clear(crcBefore)
-      return this.#writeFailed(error, batch)
+      return this.#handleWriteError(error, batch)
     }
     try {
       if (sync) await this.#handle.sync()
     } catch (error) {
-      return this.#break('sync', error, batch)
+      return this.#markBroken('sync', error, batch)
     }
-    this.#isUnsynced = !sync
-    this.#end += frames.length
+    this.#hasUnsyncedWrites = !sync
+    this.#endOffset += frames.length
     this.bytesWritten += frames.length
     frames.clear()
-    this.#state = batch.findLast(({ state }) => state !== undefined)?.state ?? held ?? this.#state
-    if (this.#held === held) this.#held = undefined
-    this.lastIndex = batch.reduce(indexAfter, this.lastIndex)
+    this.#state =
+      batch.findLast(({ state }) => state !== undefined)?.state ?? deferredState ?? this.#state
+    if (this.#deferredState === deferredState) this.#deferredState = undefined
+    this.lastIndex = batch.reduce(lastIndexAfterSave, this.lastIndex)
     for (const save of batch) save.resolve()
-    if (this.#end >= this.#segmentBytes) await this.#cut()
+    if (this.#endOffset >= this.#segmentBytes) await this.#cutSegment()
   }
 
   /** Writes zeros from `end` on, for the next writes to go over. */
-  async #fill(end: number): Promise<void> {
-    const size = Math.min(fillBytes, this.#segmentBytes - end)
-    this.#filled = end + size
+  async #zeroFill(end: number): Promise<void> {
+    const size = Math.min(zeroFillBytes, this.#segmentBytes - end)
+    this.#zeroFilledEnd = end + size
     if (size <= 0) return
     try {
       await this.#handle.write([zeros.subarray(0, size)], end)
     } catch (error) {
       // The little that is left is for records.
-      if (!isFull(error)) throw error
-      this.#filled = Number.POSITIVE_INFINITY
+      if (!isDiskFullError(error)) throw error
+      this.#zeroFilledEnd = Number.POSITIVE_INFINITY
     }
   }
 
   /** Moves saves from the queue into the frames. */
-  #encodeBatch(): Save[] {
+  #encodeBatch(): PendingSave[] {
     const frames = this.#frames
     let count = 0
     for (const { state, entries, snapshot } of this.#queue) {
       if (count > 0 && frames.length > batchBytesMax) break
-      for (const entry of entries) frames.entry(entry)
-      if (state !== undefined) frames.state(state)
-      if (snapshot !== undefined) frames.snapshot(snapshot)
+      for (const entry of entries) frames.addEntry(entry)
+      if (state !== undefined) frames.addState(state)
+      if (snapshot !== undefined) frames.addSnapshot(snapshot)
       count++
     }
     return this.#queue.splice(0, count)
   }
 
-  async #writeFailed(error: unknown, batch: readonly Save[]): Promise<void> {
-    if (!isFull(error)) return this.#break('write', error, batch)
+  async #handleWriteError(error: unknown, batch: readonly PendingSave[]): Promise<void> {
+    if (!isDiskFullError(error)) return this.#markBroken('write', error, batch)
     try {
-      await zeroTail(this.#handle, this.#end, 0)
-      this.#filled = this.#end
-      this.#isUnsynced = false
+      await zeroTail(this.#handle, this.#endOffset, 0)
+      this.#zeroFilledEnd = this.#endOffset
+      this.#hasUnsyncedWrites = false
     } catch (undoError) {
-      return this.#break('undo of a write', undoError, batch)
+      return this.#markBroken('undo of a write', undoError, batch)
     }
     const file = `${this.#dir}/${this.#segments.at(-1)?.name}`
-    const failure = new NoSpaceError(`wal ${file} at ${this.#end}: no space left on device`, {
+    const failure = new NoSpaceError(`wal ${file} at ${this.#endOffset}: no space left on device`, {
       cause: error,
     })
     // What is queued behind builds on what could not be written.
     this.#rejectAll(batch, failure)
   }
 
-  #break(action: string, cause: unknown, batch: readonly Save[] = []): void {
+  #markBroken(action: string, cause: unknown, batch: readonly PendingSave[] = []): void {
     const reason = cause instanceof Error ? cause.message : String(cause)
-    this.#broken = new WalBrokenError(
+    this.#brokenError = new WalBrokenError(
       `wal ${this.#dir} takes no more writes, its last ${action} failed: ${reason}`,
       { cause },
     )
     this.#options.log.error('WAL failed', { dir: this.#dir, action, error: reason })
-    this.#rejectAll(batch, this.#broken)
+    this.#rejectAll(batch, this.#brokenError)
   }
 
-  #rejectAll(batch: readonly Save[], error: Error): void {
-    const all = [...batch, ...this.#queue]
+  #rejectAll(batch: readonly PendingSave[], error: Error): void {
+    const saves = [...batch, ...this.#queue]
     this.#queue = []
     this.#queuedIndex = this.lastIndex
-    for (const save of all) save.reject(error)
+    for (const save of saves) save.reject(error)
   }
 
   /** Ends the segment and begins the next one. Without space for that it goes on in this one. */
-  async #cut(): Promise<void> {
+  async #cutSegment(): Promise<void> {
     const { files, log } = this.#options
     const crcBefore = this.#frames.crc
-    const next = segmentOf((this.#segments.at(-1)?.sequence ?? 0) + 1, this.lastIndex + 1)
-    const unfinished = `${this.#dir}/${unfinishedName}`
+    const next = describeSegment((this.#segments.at(-1)?.sequence ?? 0) + 1, this.lastIndex + 1)
+    const tempFile = `${this.#dir}/${tempSegmentName}`
     let handle: FileHandle | undefined
     try {
-      handle = await this.#makeSegment(unfinished)
+      handle = await this.#createSegment(tempFile)
     } catch (error) {
       this.#frames.clear(crcBefore)
-      if (!isFull(error)) return this.#break('new segment', error)
+      if (!isDiskFullError(error)) return this.#markBroken('new segment', error)
       log.warn('no space for a new WAL segment', { dir: this.#dir, name: next.name })
       return
     }
     try {
-      await this.#handle.truncate(this.#end)
+      await this.#handle.truncate(this.#endOffset)
       await this.#handle.sync()
-      await files.rename(unfinished, `${this.#dir}/${next.name}`)
+      await files.rename(tempFile, `${this.#dir}/${next.name}`)
       await files.syncDir(this.#dir)
     } catch (error) {
       await handle.close()
-      return this.#break('change of segments', error)
+      return this.#markBroken('change of segments', error)
     }
-    const full = this.#handle
+    const previousHandle = this.#handle
     this.#handle = handle
-    await full.close()
-    this.#end = this.#frames.length
-    this.#filled = this.#end
+    await previousHandle.close()
+    this.#endOffset = this.#frames.length
+    this.#zeroFilledEnd = this.#endOffset
     this.#frames.clear()
     this.#segments.push(next)
-    this.#isUnsynced = false
+    this.#hasUnsyncedWrites = false
     log.info('created a new WAL segment', { path: `${this.#dir}/${next.name}` })
   }
 
   /** A file with the head of a segment: the checksum so far, whose log it is, and its state. */
-  async #makeSegment(file: string): Promise<FileHandle> {
+  async #createSegment(file: string): Promise<FileHandle> {
     const { files } = this.#options
     await files.remove(file)
     const handle = await files.open(file, 'create')
     try {
-      this.#frames.checksum()
-      this.#frames.metadata(this.#metadata)
-      if (!isEmptyState(this.#state)) this.#frames.state(this.#state)
+      this.#frames.addChecksum()
+      this.#frames.addMetadata(this.#metadata)
+      if (!isEmptyState(this.#state)) this.#frames.addState(this.#state)
       await handle.truncate(this.#segmentBytes)
       await handle.write([this.#frames.bytes], 0)
       await handle.sync()
@@ -349,7 +351,7 @@ export class LogWriter implements Wal {
   }
 }
 
-function lastOf(entries: readonly Entry[], lastIndex: number): number {
+function lastIndexAfterAppend(entries: readonly Entry[], lastIndex: number): number {
   const first = entries[0]
   if (first === undefined) return lastIndex
   let last = first.Index >= 1 && first.Index <= lastIndex + 1 ? first.Index - 1 : lastIndex
@@ -360,7 +362,7 @@ function lastOf(entries: readonly Entry[], lastIndex: number): number {
   return last
 }
 
-const indexAfter = (lastIndex: number, { entries, snapshot }: Save): number =>
+const lastIndexAfterSave = (lastIndex: number, { entries, snapshot }: PendingSave): number =>
   Math.max(entries.at(-1)?.Index ?? lastIndex, snapshot?.index ?? 0)
 
 const isEmptyState = ({ term, vote, commit }: HardState): boolean =>

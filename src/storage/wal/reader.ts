@@ -15,7 +15,7 @@ export type { SnapshotPosition, WalMetadata } from './record.js'
 export type { WalOptions } from './segment.js'
 
 /** A log read up to its last good record. */
-export interface LogContent {
+export interface WalContents {
   metadata: WalMetadata
   hardState: HardState
   /** After the snapshot that was asked for, contiguous. */
@@ -34,8 +34,11 @@ export interface LogContent {
  * Positions of all snapshot records whose entry is known to be committed, ascending. Reads the
  * whole log and verifies every checksum in it; a torn tail is no error here.
  */
-export async function walSnapshots(dir: string, options: WalOptions): Promise<SnapshotPosition[]> {
-  const content = await readLog(dir, undefined, options)
+export async function readWalSnapshots(
+  dir: string,
+  options: WalOptions,
+): Promise<SnapshotPosition[]> {
+  const content = await readWal(dir, undefined, options)
   const { commit } = content.hardState
   return content.snapshots
     .filter(({ index }) => index <= commit)
@@ -46,165 +49,190 @@ export async function walSnapshots(dir: string, options: WalOptions): Promise<Sn
  * Reads the log after the snapshot `from`. Without one the whole log is checked, from the first
  * segment that is still there, and no entries are kept.
  */
-export async function readLog(
+export async function readWal(
   dir: string,
   from: SnapshotPosition | undefined,
   options: WalOptions,
-): Promise<LogContent> {
+): Promise<WalContents> {
   const segments = await listSegments(dir, options)
-  const replay = new Replay(from)
+  const replayer = new WalReplayer(from)
   let end: SegmentEnd = { offset: 0, torn: undefined, crc: 0 }
   let last: Segment | undefined
-  for (const segment of startingAt(dir, segments, from)) {
+  for (const segment of segmentsFrom(dir, segments, from)) {
     const file = `${dir}/${segment.name}`
     const isLast = segment === segments.at(-1)
     const handle = await options.files.open(file, 'read')
     try {
       end = await scanSegment({ handle, file, isLast }, end.crc, (record, offset) => {
-        replay.take(record, { file, offset })
+        replayer.applyRecord(record, { file, offset })
       })
     } finally {
       await handle.close()
     }
     last = segment
   }
-  if (last === undefined) throw missing(dir, 'no segment', 'a log')
-  const at = { file: `${dir}/${last.name}`, offset: end.offset }
-  return { ...replay.finish(at, end.torn !== undefined), segments, last, end }
+  if (last === undefined) throw missingSegmentError(dir, 'no segment', 'a log')
+  const endLocation = { file: `${dir}/${last.name}`, offset: end.offset }
+  return { ...replayer.finish(endLocation, end.torn !== undefined), segments, last, end }
 }
 
 /** Drops the segments before the one in which entry `from.index` + 1 is looked for. */
-function startingAt(dir: string, all: readonly Segment[], from: SnapshotPosition | undefined) {
-  const start = from === undefined ? 0 : all.findLastIndex(({ index }) => index <= from.index)
+function segmentsFrom(
+  dir: string,
+  allSegments: readonly Segment[],
+  from: SnapshotPosition | undefined,
+) {
+  const start =
+    from === undefined ? 0 : allSegments.findLastIndex(({ index }) => index <= from.index)
   if (start < 0) {
-    const first = all[0]?.name ?? 'no segment'
-    throw missing(dir, first, `a segment that holds entry ${(from?.index ?? 0) + 1}`)
+    const first = allSegments[0]?.name ?? 'no segment'
+    throw missingSegmentError(dir, first, `a segment that holds entry ${(from?.index ?? 0) + 1}`)
   }
-  const segments = all.slice(start)
-  segments.forEach((segment, at) => {
-    const expected = (segments[0]?.sequence ?? 0) + at
+  const segments = allSegments.slice(start)
+  segments.forEach((segment, position) => {
+    const expected = (segments[0]?.sequence ?? 0) + position
     if (segment.sequence === expected) return
-    throw missing(`${dir}/${segment.name}`, `sequence ${segment.sequence}`, `${expected}`)
+    throw missingSegmentError(
+      `${dir}/${segment.name}`,
+      `sequence ${segment.sequence}`,
+      `${expected}`,
+    )
   })
   return segments
 }
 
 /** Where in a log something stands. */
-interface FileOffset {
+interface RecordLocation {
   file: string
   offset: number
 }
 
-class Replay {
-  readonly #from: SnapshotPosition | undefined
+class WalReplayer {
+  readonly #startSnapshot: SnapshotPosition | undefined
   readonly #entries: Entry[] = []
   readonly #snapshots: SnapshotPosition[] = []
   #metadata: { data: Buffer; value: WalMetadata } | undefined
   #hardState: HardState = { term: 0, vote: 0n, commit: 0 }
   /** Term of the entry at the snapshot's index, as the log has it so far. */
-  #termAtFrom: number | undefined
+  #termAtSnapshot: number | undefined
   /** Index of the last entry read, of those that are not kept too. */
   #lastIndex = 0
 
   constructor(from: SnapshotPosition | undefined) {
-    this.#from = from
+    this.#startSnapshot = from
   }
 
-  take(record: LogRecord, place: FileOffset): void {
+  applyRecord(record: LogRecord, location: RecordLocation): void {
     const { data } = record
     switch (record.type) {
       case RecordType.metadata:
-        this.#takeMetadata(data, place)
+        this.#applyMetadata(data, location)
         break
       case RecordType.entry:
-        this.#takeEntry(
-          decoded(() => Entry.decode(data), 'an entry', place),
-          place,
+        this.#applyEntry(
+          decodeOrThrow(() => Entry.decode(data), 'an entry', location),
+          location,
         )
         break
       case RecordType.state:
-        this.#takeState(
-          decoded(() => HardState.decode(data), 'a state', place),
-          place,
+        this.#applyState(
+          decodeOrThrow(() => HardState.decode(data), 'a state', location),
+          location,
         )
         break
       case RecordType.snapshot:
-        this.#takeSnapshot(
-          decoded(() => SnapshotRecord.decode(data), 'a snapshot', place),
-          place,
+        this.#applySnapshot(
+          decodeOrThrow(() => SnapshotRecord.decode(data), 'a snapshot', location),
+          location,
         )
         break
       default:
-        throw corrupt(place, `record of type ${record.type}`, 'type 1 to 5')
+        throw corruptionError(location, `record of type ${record.type}`, 'type 1 to 5')
     }
   }
 
-  #takeMetadata(data: Buffer, place: FileOffset): void {
-    const { NodeID, ClusterID } = decoded(() => Metadata.decode(data), 'metadata', place)
+  #applyMetadata(data: Buffer, location: RecordLocation): void {
+    const { NodeID, ClusterID } = decodeOrThrow(() => Metadata.decode(data), 'metadata', location)
     if (this.#metadata !== undefined && !this.#metadata.data.equals(data)) {
-      throw corrupt(place, data.toString('hex'), `metadata ${this.#metadata.data.toString('hex')}`)
+      throw corruptionError(
+        location,
+        data.toString('hex'),
+        `metadata ${this.#metadata.data.toString('hex')}`,
+      )
     }
     this.#metadata = { data, value: { nodeId: NodeID, clusterId: ClusterID } }
   }
 
-  #takeState(state: HardState, place: FileOffset): void {
+  #applyState(state: HardState, location: RecordLocation): void {
     const { term, commit } = this.#hardState
-    if (state.term < term) throw corrupt(place, `term ${state.term}`, `at least ${term}`)
-    if (state.commit < commit) throw corrupt(place, `commit ${state.commit}`, `at least ${commit}`)
+    if (state.term < term) throw corruptionError(location, `term ${state.term}`, `at least ${term}`)
+    if (state.commit < commit)
+      throw corruptionError(location, `commit ${state.commit}`, `at least ${commit}`)
     this.#hardState = state
   }
 
-  #takeEntry(entry: Entry, place: FileOffset): void {
+  #applyEntry(entry: Entry, location: RecordLocation): void {
     const { commit } = this.#hardState
     if (entry.Index <= commit && commit <= this.#lastIndex) {
-      throw corrupt(place, `entry ${entry.Index}`, `one after ${commit}, which was committed`)
+      throw corruptionError(
+        location,
+        `entry ${entry.Index}`,
+        `one after ${commit}, which was committed`,
+      )
     }
     this.#lastIndex = entry.Index
-    if (this.#from === undefined) return
-    const at = entry.Index - this.#from.index - 1
-    if (at < 0) {
+    if (this.#startSnapshot === undefined) return
+    const position = entry.Index - this.#startSnapshot.index - 1
+    if (position < 0) {
       // It replaces everything behind it, what would be kept too.
       this.#entries.length = 0
-      this.#termAtFrom = at === -1 ? entry.Term : undefined
+      this.#termAtSnapshot = position === -1 ? entry.Term : undefined
       return
     }
-    if (at > this.#entries.length) {
-      const next = this.#from.index + 1 + this.#entries.length
-      throw corrupt(place, `entry ${entry.Index}`, `entry ${next} or one before it`)
+    if (position > this.#entries.length) {
+      const next = this.#startSnapshot.index + 1 + this.#entries.length
+      throw corruptionError(location, `entry ${entry.Index}`, `entry ${next} or one before it`)
     }
-    const termBefore = this.#entries[at - 1]?.Term ?? this.#termAtFrom ?? 0
-    if (entry.Term < termBefore)
-      throw corrupt(place, `term ${entry.Term}`, `at least ${termBefore}`)
-    this.#entries.length = at
+    const previousTerm = this.#entries[position - 1]?.Term ?? this.#termAtSnapshot ?? 0
+    if (entry.Term < previousTerm)
+      throw corruptionError(location, `term ${entry.Term}`, `at least ${previousTerm}`)
+    this.#entries.length = position
     this.#entries.push(entry)
   }
 
-  #takeSnapshot({ index, term, conf_state: confState }: SnapshotRecord, place: FileOffset): void {
+  #applySnapshot(
+    { index, term, conf_state: confState }: SnapshotRecord,
+    location: RecordLocation,
+  ): void {
     this.#snapshots.push({ index, term, confState })
-    if (this.#from?.index !== index) return
-    if (this.#from.term !== term) {
-      throw corrupt(place, `snapshot ${index} of term ${term}`, `term ${this.#from.term}`)
+    if (this.#startSnapshot?.index !== index) return
+    if (this.#startSnapshot.term !== term) {
+      throw corruptionError(
+        location,
+        `snapshot ${index} of term ${term}`,
+        `term ${this.#startSnapshot.term}`,
+      )
     }
     // A leader sent it, because this log did not agree with it: it replaced the whole log.
-    if (this.#termAtFrom !== term) {
+    if (this.#termAtSnapshot !== term) {
       this.#entries.length = 0
       this.#lastIndex = index
     }
-    this.#termAtFrom = term
+    this.#termAtSnapshot = term
   }
 
   /** `isTorn`: what follows will be cut off, so a missing part may be in there. */
-  finish(end: FileOffset, isTorn: boolean): Omit<LogContent, 'segments' | 'last' | 'end'> {
-    if (this.#metadata === undefined) throw corrupt(end, 'the end', 'metadata')
-    const from = this.#from
-    if (from !== undefined && !this.#snapshots.some((at) => at.index === from.index)) {
-      throw corrupt(end, 'the end', `a record of snapshot ${from.index}`)
+  finish(end: RecordLocation, isTorn: boolean): Omit<WalContents, 'segments' | 'last' | 'end'> {
+    if (this.#metadata === undefined) throw corruptionError(end, 'the end', 'metadata')
+    const from = this.#startSnapshot
+    if (from !== undefined && !this.#snapshots.some((snapshot) => snapshot.index === from.index)) {
+      throw corruptionError(end, 'the end', `a record of snapshot ${from.index}`)
     }
     const { commit } = this.#hardState
     const last = Math.max(from?.index ?? 0, this.#lastIndex)
     if (from !== undefined && commit > last) {
       const found = isTorn ? `a torn record after entry ${last}` : `the end after entry ${last}`
-      throw corrupt(end, found, `entry ${commit}, which was committed`)
+      throw corruptionError(end, found, `entry ${commit}, which was committed`)
     }
     return {
       metadata: this.#metadata.value,
@@ -216,18 +244,26 @@ class Replay {
   }
 }
 
-function decoded<T>(decode: () => T, what: string, place: FileOffset): T {
+function decodeOrThrow<T>(decode: () => T, description: string, location: RecordLocation): T {
   try {
     return decode()
   } catch (cause) {
-    throw new CorruptionError('wal', { ...place, expected: what, found: 'other bytes' }, cause)
+    throw new CorruptionError(
+      'wal',
+      { ...location, expected: description, found: 'other bytes' },
+      cause,
+    )
   }
 }
 
-function corrupt(place: FileOffset, found: string, expected: string): CorruptionError {
-  return new CorruptionError('wal', { ...place, expected, found })
+function corruptionError(
+  location: RecordLocation,
+  found: string,
+  expected: string,
+): CorruptionError {
+  return new CorruptionError('wal', { ...location, expected, found })
 }
 
-function missing(file: string, found: string, expected: string): CorruptionError {
+function missingSegmentError(file: string, found: string, expected: string): CorruptionError {
   return new CorruptionError('wal', { file, offset: 0, expected, found })
 }

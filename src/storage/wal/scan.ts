@@ -12,7 +12,13 @@
 import type { FileHandle } from '../../platform/files.js'
 import { crc32c } from '../crc32c.js'
 import { CorruptionError } from '../errors.js'
-import { decodeRecord, frameHead, frameHeadBytes, type LogRecord, RecordType } from './record.js'
+import {
+  decodeRecord,
+  frameHeaderBytes,
+  type LogRecord,
+  RecordType,
+  readFrameHeader,
+} from './record.js'
 
 interface ScanTarget {
   handle: FileHandle
@@ -34,39 +40,42 @@ export interface SegmentEnd {
 /** Called for each record but checksums, in order; `offset` is where its frame starts. */
 type OnRecord = (record: LogRecord, offset: number) => void
 
-const readBytes = 256 * 1024
+const readChunkBytes = 256 * 1024
 const sectorBytes = 512
 
 export async function scanSegment(
   target: ScanTarget,
-  crcBefore: number,
+  initialCrc: number,
   onRecord: OnRecord,
 ): Promise<SegmentEnd> {
-  const window = new Window(target.handle, await target.handle.size())
-  const scan = new Scan(target, crcBefore)
+  const input = new ReadBuffer(target.handle, await target.handle.size())
+  const scanner = new SegmentScanner(target, initialCrc)
   for (;;) {
-    const left = window.left
-    if (left === 0) return scan.end()
-    if (left < frameHeadBytes) return scan.tooShort(`${left} bytes of a length word`)
-    await window.fill(frameHeadBytes)
-    const head = frameHead(window.buffer, window.at)
-    if (head === undefined) return scan.end()
-    const { recordBytes, padBytes } = head
-    const frameBytes = frameHeadBytes + recordBytes + padBytes
-    if (frameBytes > left) {
-      return scan.tooShort(`a record of ${recordBytes} bytes with ${left - frameHeadBytes} left`)
+    const remainingBytes = input.remainingBytes
+    if (remainingBytes === 0) return scanner.end()
+    if (remainingBytes < frameHeaderBytes)
+      return scanner.endAtTruncation(`${remainingBytes} bytes of a length word`)
+    await input.fill(frameHeaderBytes)
+    const header = readFrameHeader(input.buffer, input.position)
+    if (header === undefined) return scanner.end()
+    const { recordBytes, padBytes } = header
+    const frameBytes = frameHeaderBytes + recordBytes + padBytes
+    if (frameBytes > remainingBytes) {
+      return scanner.endAtTruncation(
+        `a record of ${recordBytes} bytes with ${remainingBytes - frameHeaderBytes} left`,
+      )
     }
-    await window.fill(frameBytes)
-    const start = window.at + frameHeadBytes
-    const body = window.buffer.subarray(start, start + recordBytes + padBytes)
-    const torn = scan.take(body, recordBytes, onRecord)
-    if (torn !== undefined) return torn
-    window.at += frameBytes
+    await input.fill(frameBytes)
+    const start = input.position + frameHeaderBytes
+    const body = input.buffer.subarray(start, start + recordBytes + padBytes)
+    const tornEnd = scanner.processRecord(body, recordBytes, onRecord)
+    if (tornEnd !== undefined) return tornEnd
+    input.position += frameBytes
   }
 }
 
 /** Where a scan stands: end of the last good record, and the checksum up to there. */
-class Scan {
+class SegmentScanner {
   readonly #target: ScanTarget
   #offset = 0
   #crc: number
@@ -80,19 +89,19 @@ class Scan {
     return { offset: this.#offset, torn, crc: this.#crc }
   }
 
-  tooShort(found: string): SegmentEnd {
-    if (!this.#target.isLast) throw this.#corruption(found, 'a whole record')
+  endAtTruncation(found: string): SegmentEnd {
+    if (!this.#target.isLast) throw this.#corruptionError(found, 'a whole record')
     return this.end(found)
   }
 
   /** Checks one record and hands it on. Returns the end of the segment if it is torn. */
-  take(body: Buffer, recordBytes: number, onRecord: OnRecord): SegmentEnd | undefined {
+  processRecord(body: Buffer, recordBytes: number, onRecord: OnRecord): SegmentEnd | undefined {
     const record = decodeRecord(body, 0, recordBytes)
     if (record === undefined) return this.#tornOrCorrupt(body, 'no record', 'a record')
     if (record.type === RecordType.crc) {
       // Reading may start at any segment, so the first checksum is taken as it stands.
       if (this.#crc !== 0 && this.#crc !== record.crc) {
-        throw this.#corruption(`checksum ${hex(record.crc)}`, hex(this.#crc))
+        throw this.#corruptionError(`checksum ${hex(record.crc)}`, hex(this.#crc))
       }
       this.#crc = record.crc
     } else {
@@ -103,17 +112,17 @@ class Scan {
       this.#crc = crc
       onRecord(record, this.#offset)
     }
-    this.#offset += frameHeadBytes + body.length
+    this.#offset += frameHeaderBytes + body.length
     return undefined
   }
 
   #tornOrCorrupt(body: Buffer, found: string, expected: string): SegmentEnd {
-    const start = this.#offset + frameHeadBytes
+    const start = this.#offset + frameHeaderBytes
     if (this.#target.isLast && hasZeroSector(body, start)) return this.end(found)
-    throw this.#corruption(found, expected)
+    throw this.#corruptionError(found, expected)
   }
 
-  #corruption(found: string, expected: string): CorruptionError {
+  #corruptionError(found: string, expected: string): CorruptionError {
     const { file } = this.#target
     return new CorruptionError('wal', { file, offset: this.#offset, expected, found })
   }
@@ -121,20 +130,20 @@ class Scan {
 
 /** Whether one of the sectors that `body` covers, or its part of one, is all zeros. */
 function hasZeroSector(body: Buffer, fileOffset: number): boolean {
-  let at = 0
-  while (at < body.length) {
-    const end = Math.min(body.length, at + sectorBytes - ((fileOffset + at) % sectorBytes))
-    if (body.subarray(at, end).every((byte) => byte === 0)) return true
-    at = end
+  let offset = 0
+  while (offset < body.length) {
+    const end = Math.min(body.length, offset + sectorBytes - ((fileOffset + offset) % sectorBytes))
+    if (body.subarray(offset, end).every((byte) => byte === 0)) return true
+    offset = end
   }
   return false
 }
 
 /** The part of a file in memory. Each fill makes a new buffer: entries are views of the old one. */
-class Window {
+class ReadBuffer {
   buffer = Buffer.alloc(0)
   /** Next byte to be taken, within the buffer. */
-  at = 0
+  position = 0
   readonly #handle: FileHandle
   readonly #size: number
   /** File offset at which the buffer ends. */
@@ -146,22 +155,23 @@ class Window {
   }
 
   /** Bytes of the file from the next one on. */
-  get left(): number {
-    return this.#size - this.#end + this.buffer.length - this.at
+  get remainingBytes(): number {
+    return this.#size - this.#end + this.buffer.length - this.position
   }
 
   /** Makes at least `count` bytes available; there must be as many left in the file. */
   async fill(count: number): Promise<void> {
-    const kept = this.buffer.length - this.at
-    if (kept >= count) return
-    const wanted = Math.min(this.left, Math.max(count, readBytes))
-    const larger = Buffer.allocUnsafeSlow(wanted)
-    this.buffer.copy(larger, 0, this.at)
-    const read = await this.#handle.read(larger.subarray(kept), this.#end)
-    if (read < wanted - kept) throw new Error(`the file shrank while it was read, at ${this.#end}`)
-    this.#end += read
-    this.buffer = larger
-    this.at = 0
+    const bufferedBytes = this.buffer.length - this.position
+    if (bufferedBytes >= count) return
+    const newSize = Math.min(this.remainingBytes, Math.max(count, readChunkBytes))
+    const newBuffer = Buffer.allocUnsafeSlow(newSize)
+    this.buffer.copy(newBuffer, 0, this.position)
+    const bytesRead = await this.#handle.read(newBuffer.subarray(bufferedBytes), this.#end)
+    if (bytesRead < newSize - bufferedBytes)
+      throw new Error(`the file shrank while it was read, at ${this.#end}`)
+    this.#end += bytesRead
+    this.buffer = newBuffer
+    this.position = 0
   }
 }
 

@@ -15,7 +15,7 @@ import type { Log } from '../../platform/log.js'
 export const defaultSegmentBytes = 64_000_000
 
 /** A segment has this name until it is complete. */
-export const unfinishedName = '0.tmp'
+export const tempSegmentName = '0.tmp'
 
 export interface WalOptions {
   files: Files
@@ -31,7 +31,7 @@ export interface Segment {
   index: number
 }
 
-export function segmentOf(sequence: number, index: number): Segment {
+export function describeSegment(sequence: number, index: number): Segment {
   return { name: `${hex(sequence)}-${hex(index)}.wal`, sequence, index }
 }
 

@@ -146,8 +146,13 @@ describe('a command that cannot be right', () => {
     await writeFile(at('a.json'), '{"a":"1"}')
     await writeFile(at('run-out'), whole.replace(/,"ttl":\d+/, ''))
     const names: Record<string, string> = {
-      ...{ FOLDER: at('folder'), JSON: at('a.json'), BACKUP: at('other.db'), DIR: dir },
-      ...{ OTHER: `http://${other.endpoint}`, NONE: at('none.db'), RUNOUT: at('run-out') },
+      FOLDER: at('folder'),
+      JSON: at('a.json'),
+      BACKUP: at('other.db'),
+      DIR: dir,
+      OTHER: `http://${other.endpoint}`,
+      NONE: at('none.db'),
+      RUNOUT: at('run-out'),
     }
     const before = await state()
     const { code, stderr } = await tsctl({}, ...words.map((word) => names[word] ?? word))

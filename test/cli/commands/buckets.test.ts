@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { openBucket } from '../../../src/data/s3/bucket.js'
-import { bucketSettings } from '../../../src/data/s3/settings.js'
+import { loadBucketSettings } from '../../../src/data/s3/settings.js'
 import { systemClock as clock } from '../../../src/platform/clock.js'
 import { systemFiles as files } from '../../../src/platform/files.js'
 import { systemRandom as random } from '../../../src/platform/random.js'
@@ -29,7 +29,7 @@ describeWithS3('a bucket', () => {
     await server.createBucket('backups')
     const endpoint = { AWS_ENDPOINT_URL_S3: server.endpoint }
     const machine = { files, clock, random, env: { ...server.env, ...endpoint } }
-    const bucket = openBucket('backups', await bucketSettings(machine))
+    const bucket = openBucket('backups', await loadBucketSettings(machine))
     await bucket.write('nightly/a+b@20m.db', await readFile(recordedFile))
 
     const connection = await open(cluster.endpoint)
@@ -132,8 +132,8 @@ describeWithS3('a bucket', () => {
 
   test.each([
     ['s3://backups/b.db', 'stat s3://backups/b.db: no such file or directory'],
-    ['s3://backup/b.db', /^there is no bucket s3:\/\/backup at 127/],
-    ['s3://', /no bucket is named/],
+    ['s3://backup/b.db', /^bucket s3:\/\/backup not found at 127/],
+    ['s3://', /invalid S3 URL/],
   ])('snapshot status %s is refused', async (place, message) => {
     const { last } = await cli('snapshot', 'status', place)
     expect(last.replace('Error: ', '')).toMatch(message)

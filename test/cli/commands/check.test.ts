@@ -3,10 +3,10 @@
 import http from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { describe, expect, test } from 'vitest'
-import { memoryOf } from '../../../src/cli/commands/check/datascale.js'
+import { parseResidentMemory } from '../../../src/cli/commands/check/datascale.js'
 import { perfVerdict } from '../../../src/cli/commands/check/perf.js'
 import { datascaleOptions, perfOptions } from '../../../src/cli/commands/check.js'
-import { barText } from '../../../src/cli/framework/progress-line.js'
+import { formatProgressBar } from '../../../src/cli/framework/progress-line.js'
 import { type Clock, systemClock } from '../../../src/platform/clock.js'
 import { startEmbedded } from '../../support/embedded.js'
 import { describeWithEtcd, startRealEtcd } from '../../support/real-etcd.js'
@@ -123,7 +123,7 @@ test.each([
   [29, '[==============>               ] 29/60 s'],
   [60, '[==============================] 60/60 s'],
 ])('the bar at %i', (done, text) => {
-  expect(barText(done, 60, 's')).toBe(text)
+  expect(formatProgressBar(done, 60, 's')).toBe(text)
 })
 
 test.each([
@@ -135,7 +135,7 @@ test.each([
   ['', { problem: 'could not find: process_resident_memory_bytes' }],
   ['process_resident_memory_bytes much\n', { problem: 'parse error: much is no number' }],
 ])('the memory in the metrics %j', (metrics, memory) => {
-  expect(memoryOf(metrics)).toEqual(memory)
+  expect(parseResidentMemory(metrics)).toEqual(memory)
 })
 
 /** The machine's clock, some times faster. */

@@ -53,7 +53,8 @@ describe.each(kinds)('a bundled server %s', (_what, config) => {
   test('now, and at an older revision', async () => {
     const env = { ETCDCTL_ENDPOINTS: server.endpoint }
     const { header } = await connection.kv.deleteRange({
-      ...{ key: Buffer.from('/app/shard-7'), range_end: Buffer.from('/app/shard-8') },
+      key: Buffer.from('/app/shard-7'),
+      range_end: Buffer.from('/app/shard-8'),
     })
     expect(await listed(env, '/app')).toBe(expected.replace('shard-7/\n', ''))
     expect(await listed(env, '/app', '--from', String(Number(header?.revision) - 1))).toBe(expected)
@@ -77,8 +78,10 @@ describe.each(kinds)('a bundled server %s', (_what, config) => {
     const { rangeRaw, manyRanges, rangeStream } = connection
     const counting = {
       ...connection,
-      ...{ rangeRaw: counted(rangeRaw), manyRanges: counted(manyRanges) },
-      ...{ rangeStream: counted(rangeStream), close: async () => {} },
+      rangeRaw: counted(rangeRaw),
+      manyRanges: counted(manyRanges),
+      rangeStream: counted(rangeStream),
+      close: async () => {},
     }
     const { stdout } = await run(['ls', '-l', '/few'], { connection: () => counting })
     const lines = keys.flatMap((_, at) => [`       1 ${at}`, `       2 ${at}/`])

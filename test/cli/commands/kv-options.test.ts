@@ -6,7 +6,7 @@ import { compactionOptions } from '../../../src/cli/commands/compaction.js'
 import { delOptions } from '../../../src/cli/commands/del.js'
 import { getCommand, getOptions } from '../../../src/cli/commands/get.js'
 import { putOptions } from '../../../src/cli/commands/put.js'
-import { argument, type DefinedCommand, UsageError } from '../../../src/cli/framework/context.js'
+import { bytesToArg, type DefinedCommand, UsageError } from '../../../src/cli/framework/command.js'
 import {
   DeleteRangeResponse,
   PutResponse,
@@ -17,7 +17,7 @@ import { lastLine, run } from '../framework/run.js'
 
 /** The flags as the parser leaves them when none is given. */
 function defaults(command: DefinedCommand): Record<string, unknown> {
-  const { options } = command.words(new Command())
+  const { options } = command.declareArgs(new Command())
   return Object.fromEntries(options.map((one) => [one.attributeName(), one.defaultValue]))
 }
 
@@ -74,8 +74,8 @@ describe('get', () => {
     [{}, ['a', 'c', 'x'], { key: Buffer.from('a'), range_end: Buffer.from('c') }],
     [{ prefix: true }, ['ab'], { key: Buffer.from('ab'), range_end: Buffer.from('ac') }],
     [{ prefix: true }, [''], { key: nul, range_end: nul }],
-    [{ prefix: true }, [argument(Buffer.of(1, 255))], { range_end: Buffer.of(2) }],
-    [{ prefix: true }, [argument(Buffer.of(255))], { range_end: nul }],
+    [{ prefix: true }, [bytesToArg(Buffer.of(1, 255))], { range_end: Buffer.of(2) }],
+    [{ prefix: true }, [bytesToArg(Buffer.of(255))], { range_end: nul }],
     [{ fromKey: true }, [''], { key: nul, range_end: nul }],
     [{ fromKey: true }, ['k'], { key: Buffer.from('k'), range_end: nul }],
     [{ consistency: 's' }, ['k'], { serializable: true }],
@@ -120,8 +120,15 @@ describe('get', () => {
 
 describe('put', () => {
   const none = {
-    ...{ lease: '0', prevKv: false, ignoreValue: false, ignoreLease: false },
-    ...{ ifAbsent: false, ifRev: undefined, ifValue: undefined, ttl: undefined, while: undefined },
+    lease: '0',
+    prevKv: false,
+    ignoreValue: false,
+    ignoreLease: false,
+    ifAbsent: false,
+    ifRev: undefined,
+    ifValue: undefined,
+    ttl: undefined,
+    while: undefined,
   }
   const parsing = (text: string, why: string) =>
     `bad lease ID (strconv.ParseInt: parsing "${text}": ${why}), expecting ID in Hex`
@@ -173,7 +180,7 @@ describe('put', () => {
 
   test('a key of any bytes arrives', async () => {
     const key = Buffer.of(0xff, 0x0a, 0x80)
-    expect(await sent([argument(key), 'v'])).toMatchObject({ key })
+    expect(await sent([bytesToArg(key), 'v'])).toMatchObject({ key })
   })
 
   test('no input at all is refused, and nothing is sent', async () => {

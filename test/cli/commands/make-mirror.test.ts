@@ -57,13 +57,17 @@ test('the destination has settings of its own', () => {
   expect(destination).toEqual({
     endpoints: ['host:1'],
     tls: {
-      ...{ cert: 'c', key: 'k', cacert: 'a' },
+      cert: 'c',
+      key: 'k',
+      cacert: 'a',
       insecureSkipVerify: false,
       insecureTransport: false,
     },
   })
   expect(makeMirrorOptions(defaults, ['host:1']).destination.tls).toEqual({
-    ...{ cert: undefined, key: undefined, cacert: undefined },
+    cert: undefined,
+    key: undefined,
+    cacert: undefined,
     insecureSkipVerify: false,
     insecureTransport: true,
   })

@@ -6,7 +6,7 @@ import path from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { encodeFrame, frameKind } from '../../../src/data/backup/frames.js'
 import { folderStore } from '../../../src/data/backup/store.js'
-import { clusterSource } from '../../../src/data/keyspace/cluster.js'
+import { createClusterSource } from '../../../src/data/keyspace/cluster-source.js'
 import { systemClock as clock } from '../../../src/platform/clock.js'
 import { systemFiles as files } from '../../../src/platform/files.js'
 import { following } from '../../data/backup/following.js'
@@ -130,7 +130,7 @@ test('a context knows the backup of its cluster', async () => {
 
     // What cannot be read takes nothing away from what the cluster knows.
     const begin = Buffer.from(JSON.stringify({ format: 1000 }))
-    const later = Buffer.concat(encodeFrame(frameKind.begin, 0, [begin]))
+    const later = Buffer.concat(encodeFrame(frameKind.header, 0, [begin]))
     await writeFile(path.join(home, '00000001-20261223T090000Z.changes'), later)
     await typed('context', 'set', 'here', '--backup', home)
     const left = await typed('history', '/app/mode', '--from', 'here')
@@ -152,7 +152,7 @@ test('only a cluster that has compacted is asked by a watch for its oldest revis
         return pastEvents(...args)
       },
     })
-    const source = clusterSource({ connection: counted, clock, call: {} }, { name: endpoint })
+    const source = createClusterSource({ connection: counted, clock, call: {} }, { name: endpoint })
     expect([await source.oldestRevision?.(), count]).toEqual([oldest, watches])
     await connection.close()
   }

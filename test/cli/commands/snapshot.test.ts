@@ -17,7 +17,7 @@ import path from 'node:path'
 import { Writable } from 'node:stream'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { writeBigSnapshot } from '../../../scripts/big-snapshot.js'
-import { amountText } from '../../../src/cli/framework/progress-line.js'
+import { formatByteProgress } from '../../../src/cli/framework/progress-line.js'
 import { ConnectionError } from '../../../src/connection/errors.js'
 import { systemFiles } from '../../../src/platform/files.js'
 import { type DeepPartial, SnapshotResponse } from '../../../src/protocol/etcd/gen/rpc.js'
@@ -228,7 +228,7 @@ test.each([
   [4_000_000, 0, 4000, '4.0 MB of 4.0 MB, 1.0 MB/s, 0 s left'],
 ])('%i bytes and %i to come after %i ms are %j', (received, remaining, ms, text) => {
   const amount = { doneBytes: received, totalBytes: received + remaining }
-  expect(amountText(amount, ms)).toBe(text)
+  expect(formatByteProgress(amount, ms)).toBe(text)
 })
 
 test('- is standard output, and a person is told on the other one', async () => {

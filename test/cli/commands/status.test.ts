@@ -14,8 +14,13 @@ const members = ['1', '2', '3'].map((ID) => {
 const answer = (ID: string, more: Parameters<typeof StatusResponse.fromPartial>[0] = {}) =>
   StatusResponse.fromPartial({
     header: { member_id: ID },
-    ...{ version: '3.7.1', leader: '1', raftIndex: '100', raftAppliedIndex: '100' },
-    ...{ dbSize: '20480', dbSizeInUse: '10240', dbSizeQuota: '2147483648' },
+    version: '3.7.1',
+    leader: '1',
+    raftIndex: '100',
+    raftAppliedIndex: '100',
+    dbSize: '20480',
+    dbSizeInUse: '10240',
+    dbSizeQuota: '2147483648',
     ...more,
   })
 

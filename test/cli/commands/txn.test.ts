@@ -4,9 +4,9 @@ import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { parseCompare } from '../../../src/cli/commands/txn/compare.js'
 import { parseOperation } from '../../../src/cli/commands/txn/operation.js'
-import { CommandError, UsageError } from '../../../src/cli/framework/context.js'
+import { CommandError, UsageError } from '../../../src/cli/framework/command.js'
 import { TxnResponse } from '../../../src/protocol/etcd/gen/rpc.js'
-import { quoted } from '../../../src/protocol/etcd/quote.js'
+import { quoteGoString } from '../../../src/protocol/etcd/quote.js'
 import { startEmbedded } from '../../support/embedded.js'
 import { newManualClock } from '../../support/manual-clock.js'
 import { describeWithEtcd, startRealEtcd } from '../../support/real-etcd.js'
@@ -71,7 +71,7 @@ describe('a compare', () => {
     const bytes = fc.uint8Array({ maxLength: 20 }).map((data) => Buffer.from(data))
     fc.assert(
       fc.property(bytes, bytes, fc.constantFrom('=', '!=', '<', '>'), (key, value, operator) => {
-        const line = `val(${quoted(key)}) ${operator} ${quoted(value)}`
+        const line = `val(${quoteGoString(key)}) ${operator} ${quoteGoString(value)}`
         expect(parseCompare(line)).toMatchObject({ target: 3, key, value })
       }),
     )
@@ -185,7 +185,7 @@ describe('an operation', () => {
     const bytes = fc.uint8Array({ minLength: 1, maxLength: 20 }).map((data) => Buffer.from(data))
     await fc.assert(
       fc.asyncProperty(bytes, bytes, async (key, value) => {
-        const { reading } = await read(`put -- ${quoted(key)} ${quoted(value)}`)
+        const { reading } = await read(`put -- ${quoteGoString(key)} ${quoteGoString(value)}`)
         expect(await reading).toMatchObject({ request_put: { key, value } })
       }),
     )

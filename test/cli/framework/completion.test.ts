@@ -10,10 +10,10 @@ import { Command } from 'commander'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { table } from '../../../src/cli/commands/table.js'
 import {
+  commandFlagValues,
   flagValues,
-  ownFlagValues,
   shellNames,
-} from '../../../src/cli/framework/completion-offers.js'
+} from '../../../src/cli/framework/completion-candidates.js'
 import { globalFlags } from '../../../src/cli/framework/global-flags.js'
 import { type Embedded, startEmbedded } from '../../support/embedded.js'
 import { run } from './run.js'
@@ -34,10 +34,10 @@ test('the values of a flag are those that its help names', async () => {
   for (const { name, load } of table) {
     const defined = await load()
     const below = defined.kind === 'group' ? Object.values(defined.commands) : []
-    for (const { words } of [defined, ...below.map(({ command }) => command)]) {
-      for (const { long, description } of words(new Command(name)).options) {
+    for (const { declareArgs } of [defined, ...below.map(({ command }) => command)]) {
+      for (const { long, description } of declareArgs(new Command(name)).options) {
         const flag = (long ?? '').slice(2)
-        const own = ownFlagValues[name]?.[flag]
+        const own = commandFlagValues[name]?.[flag]
         for (const value of own ?? []) expect(description).toMatch(new RegExp(`\\b${value}\\b`))
         if (own !== undefined) continue
         descriptions.set(flag, [...(descriptions.get(flag) ?? []), description])

@@ -5,7 +5,7 @@ import { globalFlags } from '../../../src/cli/framework/global-flags.js'
 const valued = globalFlags.filter(({ defaultText }) => defaultText !== '')
 
 test.each(valued)('the default of --$name is what its text says', (flag) => {
-  expect(flag.default).toEqual(flag.read(flag.defaultText, undefined))
+  expect(flag.default).toEqual(flag.parse(flag.defaultText, undefined))
 })
 
 test('what has no default is empty, or absent where an empty name would be a file', () => {
@@ -14,7 +14,13 @@ test('what has no default is empty, or absent where an empty name would be a fil
   const files = { cert: undefined, key: undefined, cacert: undefined }
   expect(initial).toEqual({
     ...files,
-    ...{ user: '', password: '', authJwtToken: '', discoverySrv: '', discoverySrvName: '' },
-    ...{ columns: [], s3Endpoint: '', context: '' },
+    user: '',
+    password: '',
+    authJwtToken: '',
+    discoverySrv: '',
+    discoverySrvName: '',
+    columns: [],
+    s3Endpoint: '',
+    context: '',
   })
 })

@@ -1,7 +1,7 @@
 // live-run.ts: a command line that runs in this process on a real connection, for as long as the
 // test wants: its input is typed while it runs, its output is awaited, its reader goes away.
 import { PassThrough, Writable } from 'node:stream'
-import type { Interrupt } from '../../../src/cli/framework/context.js'
+import type { Interrupt } from '../../../src/cli/framework/command.js'
 import { main } from '../../../src/cli/main.js'
 import { systemClock } from '../../../src/platform/clock.js'
 import { systemFiles } from '../../../src/platform/files.js'

@@ -1,20 +1,20 @@
 // The rules of pflag, one line each, and the exact text of every refusal.
 import { describe, expect, test } from 'vitest'
+import { parseBool, parseInt64 } from '../../../src/cli/framework/flag-values.js'
 import { globalFlags } from '../../../src/cli/framework/global-flags.js'
-import { declaredFlags, type Flag, parse } from '../../../src/cli/framework/parse.js'
-import { boolean, int64 } from '../../../src/cli/framework/values.js'
+import { collectFlags, type Flag, parseCommandLine } from '../../../src/cli/framework/parse.js'
 
-const declared = declaredFlags((command) =>
+const declared = collectFlags((command) =>
   command
     .option('--prefix', '', false)
-    .option('--rev <int>', '', int64, 0n)
+    .option('--rev <int>', '', parseInt64, 0n)
     .option('--order <string>', '', ''),
 )
-const help: Flag = { name: 'help', short: 'h', key: 'help', isBoolean: true, read: boolean }
+const help: Flag = { name: 'help', short: 'h', key: 'help', isBoolean: true, parse: parseBool }
 const flags: readonly Flag[] = [...globalFlags, help, ...declared]
 
-const values = (...words: string[]): unknown => parse(words, flags).values
-const positionals = (...words: string[]): unknown => parse(words, flags).positionals
+const values = (...words: string[]): unknown => parseCommandLine(words, flags).values
+const positionals = (...words: string[]): unknown => parseCommandLine(words, flags).positionals
 
 describe('values', () => {
   test.each([
@@ -74,14 +74,14 @@ describe('positionals', () => {
   })
 
   test('the place of the separator is told', () => {
-    expect(parse(['a', 'b', '--', 'c'], flags).beforeSeparator).toBe(2)
-    expect(parse(['--', 'c'], flags).beforeSeparator).toBe(0)
-    expect(parse(['a', 'b'], flags).beforeSeparator).toBeUndefined()
+    expect(parseCommandLine(['a', 'b', '--', 'c'], flags).positionalsBeforeSeparator).toBe(2)
+    expect(parseCommandLine(['--', 'c'], flags).positionalsBeforeSeparator).toBe(0)
+    expect(parseCommandLine(['a', 'b'], flags).positionalsBeforeSeparator).toBeUndefined()
   })
 
   test('the flags that were given are told by name', () => {
-    const { given } = parse(['--prefix=false', '-w', 'json', 'k'], flags)
-    expect([...given]).toEqual(['prefix', 'write-out'])
+    const { explicitFlags } = parseCommandLine(['--prefix=false', '-w', 'json', 'k'], flags)
+    expect([...explicitFlags]).toEqual(['prefix', 'write-out'])
   })
 })
 
@@ -125,11 +125,11 @@ describe('refusals', () => {
     ],
   ] as const)('%j', (words, message) => {
     const refusal = { name: 'ParseError', message, exitCode: 1 }
-    expect(() => parse(words, flags)).toThrow(expect.objectContaining(refusal))
+    expect(() => parseCommandLine(words, flags)).toThrow(expect.objectContaining(refusal))
   })
 
   test('the first word that is wrong is the one that is told about', () => {
-    expect(() => parse(['--rev=a', '--x'], flags)).toThrow('invalid argument "a"')
-    expect(() => parse(['--x', '--rev=a'], flags)).toThrow('unknown flag: --x')
+    expect(() => parseCommandLine(['--rev=a', '--x'], flags)).toThrow('invalid argument "a"')
+    expect(() => parseCommandLine(['--x', '--rev=a'], flags)).toThrow('unknown flag: --x')
   })
 })

@@ -2,8 +2,8 @@
 // stays for the next reader.
 import { PassThrough } from 'node:stream'
 import { describe, expect, test } from 'vitest'
-import { bytes } from '../../../src/cli/framework/context.js'
-import { askPassword, askYes } from '../../../src/cli/framework/prompt.js'
+import { argToBytes } from '../../../src/cli/framework/command.js'
+import { promptPassword, promptYesNo } from '../../../src/cli/framework/prompt.js'
 
 const never = () => () => undefined
 
@@ -24,7 +24,7 @@ async function typed(keys: string, { isTTY }: { isTTY: boolean }): Promise<Typed
   const write = async (text: string): Promise<void> => {
     shown += text
   }
-  const asked = askPassword('Password: ', { stdin, write, onInterrupt: never })
+  const asked = promptPassword('Password: ', { stdin, write, onInterrupt: never })
   stdin.end(keys)
   const answer = await asked
   return { answer, shown, isRaw, rest: `${stdin.read() ?? ''}` }
@@ -53,23 +53,27 @@ test('without a prompt nothing is written', async () => {
     throw new Error('wrote')
   }
   stdin.end('pw\n')
-  expect(await askPassword(undefined, { stdin, write, onInterrupt: never })).toBe('pw')
+  expect(await promptPassword(undefined, { stdin, write, onInterrupt: never })).toBe('pw')
 })
 
 test('the end of the input is an empty answer, also to the next question', async () => {
   const stdin = new PassThrough()
   const prompting = { stdin, write: async () => undefined, onInterrupt: never }
   stdin.end('only line')
-  expect(await askPassword('1', prompting)).toBe('only line')
-  expect(await askPassword('2', prompting)).toBe('')
-  expect(await askPassword('3', prompting)).toBe('')
+  expect(await promptPassword('1', prompting)).toBe('only line')
+  expect(await promptPassword('2', prompting)).toBe('')
+  expect(await promptPassword('3', prompting)).toBe('')
 })
 
 test('bytes that are no text stay what they are', async () => {
   const stdin = new PassThrough()
   stdin.end(Buffer.from('p\xff\n', 'latin1'))
-  const answer = await askPassword('', { stdin, write: async () => undefined, onInterrupt: never })
-  expect(bytes(answer)).toEqual(Buffer.from('p\xff', 'latin1'))
+  const answer = await promptPassword('', {
+    stdin,
+    write: async () => undefined,
+    onInterrupt: never,
+  })
+  expect(argToBytes(answer)).toEqual(Buffer.from('p\xff', 'latin1'))
 })
 
 test('Ctrl-C at a question ends its line, and the command with 5', async () => {
@@ -83,7 +87,7 @@ test('Ctrl-C at a question ends its line, and the command with 5', async () => {
       return () => undefined
     },
   }
-  await expect(askYes('Go on?', prompting)).rejects.toMatchObject({ message: '', exitCode: 5 })
+  await expect(promptYesNo('Go on?', prompting)).rejects.toMatchObject({ message: '', exitCode: 5 })
   expect(written).toEqual(['Go on? [y/N] ', '\n'])
 })
 
@@ -99,7 +103,7 @@ describe('the terminal is given back and the command ends with 255', () => {
       interrupt = callback
       return () => undefined
     }
-    const asked = askPassword('', { stdin, write: async () => undefined, onInterrupt })
+    const asked = promptPassword('', { stdin, write: async () => undefined, onInterrupt })
     return { asked, isRaw, stdin, interrupt: () => interrupt() }
   }
 

@@ -1,13 +1,13 @@
 // run.ts: one command line in this process, on streams in memory. Without a connection given,
 // a command that tries to connect fails the test.
 import { PassThrough, Readable, Writable } from 'node:stream'
+import type { Io } from '../../../src/cli/framework/command-run.js'
 import type { ProgramName } from '../../../src/cli/framework/program.js'
-import type { Io } from '../../../src/cli/framework/run.js'
 import { main } from '../../../src/cli/main.js'
 import {
+  type ConnectDeps,
   type Connection,
   type ConnectOptions,
-  type ConnectParts,
   connect,
 } from '../../../src/connection/connect.js'
 import { type Clock, systemClock } from '../../../src/platform/clock.js'
@@ -33,7 +33,7 @@ export interface Surroundings {
   env?: Record<string, string>
   clock?: Clock
   /** Stands in for the real one: by options, so that endpoints can differ. 'real' dials. */
-  connection?: 'real' | ((options: ConnectOptions, parts: ConnectParts) => Stand)
+  connection?: 'real' | ((options: ConnectOptions, parts: ConnectDeps) => Stand)
   stdout?: Io['stdout']
   files?: Files
   resolveSrv?: Io['resolveSrv']
@@ -83,7 +83,11 @@ export async function run(argv: readonly string[], around: Surroundings = {}): P
   const code = await main(argv, io)
   const stderr = Buffer.concat(err).toString()
   return {
-    ...{ code, stdout: Buffer.concat(out), stderr, dialled, closedCount },
+    code,
+    stdout: Buffer.concat(out),
+    stderr,
+    dialled,
+    closedCount,
     get shown() {
       return Buffer.concat(all).toString()
     },

@@ -2,12 +2,12 @@
 // were not given for.
 import { afterAll, describe, expect, test } from 'vitest'
 import {
+  envVariableName,
   type GlobalOptions,
   globalFlags,
-  variableOf,
 } from '../../../src/cli/framework/global-flags.js'
-import { parse } from '../../../src/cli/framework/parse.js'
-import { settingsOf } from '../../../src/cli/framework/settings.js'
+import { parseCommandLine } from '../../../src/cli/framework/parse.js'
+import { resolveSettings } from '../../../src/cli/framework/settings.js'
 import { RangeResponse } from '../../../src/protocol/etcd/gen/rpc.js'
 import { dialled, withContexts } from './contexts/with-contexts.js'
 import { run } from './run.js'
@@ -168,7 +168,7 @@ test('without a home directory there are no contexts, and no harm', async () => 
 })
 
 const options = (words: readonly string[], env: Record<string, string> = {}): GlobalOptions =>
-  settingsOf({ parsed: parse(words, globalFlags), env }).options
+  resolveSettings({ parsed: parseCommandLine(words, globalFlags), env }).options
 
 test('without words and variables everything has etcdctl’s default', () => {
   expect(options([])).toEqual({
@@ -178,7 +178,7 @@ test('without words and variables everything has etcdctl’s default', () => {
     debug: false,
     dialTimeoutMs: 2000,
     commandTimeoutMs: 5000,
-    commandTimeoutGiven: false,
+    isCommandTimeoutSet: false,
     keepaliveTimeMs: 2000,
     keepaliveTimeoutMs: 6000,
     maxRequestBytes: 0,
@@ -220,18 +220,18 @@ test.each(globalFlags.map((flag) => [flag.name, flag] as const))(
       : choice !== undefined
         ? [choice, choice]
         : (samples[flag.placeholder ?? ''] ?? ['', ''])
-    expect(options([], { [variableOf(name)]: text })[flag.key]).toEqual(value)
-    expect(options([], { [variableOf(name)]: '' })[flag.key]).toEqual(flag.default)
+    expect(options([], { [envVariableName(name)]: text })[flag.key]).toEqual(value)
+    expect(options([], { [envVariableName(name)]: '' })[flag.key]).toEqual(flag.default)
     const words = [`--${name}=${flag.defaultText}`]
-    const given = options(words, { [variableOf(name)]: text })[flag.key]
+    const given = options(words, { [envVariableName(name)]: text })[flag.key]
     expect(given).toEqual(flag.defaultText === '' ? (flag.default ?? '') : flag.default)
   },
 )
 
 test('a time limit that was given is told from the default', () => {
-  expect(options(['--command-timeout=5s']).commandTimeoutGiven).toBe(true)
-  expect(options([], { ETCDCTL_COMMAND_TIMEOUT: '5s' }).commandTimeoutGiven).toBe(true)
-  expect(options([], { ETCDCTL_COMMAND_TIMEOUT: '' }).commandTimeoutGiven).toBe(false)
+  expect(options(['--command-timeout=5s']).isCommandTimeoutSet).toBe(true)
+  expect(options([], { ETCDCTL_COMMAND_TIMEOUT: '5s' }).isCommandTimeoutSet).toBe(true)
+  expect(options([], { ETCDCTL_COMMAND_TIMEOUT: '' }).isCommandTimeoutSet).toBe(false)
 })
 
 describe('through a command', () => {

@@ -1,6 +1,6 @@
 // Quoting of arguments in the commands that tsctl prints and that its UIs show.
 import { expect, test } from 'vitest'
-import { shellQuoted } from '../../../src/cli/framework/shell-quote.js'
+import { shellQuote } from '../../../src/cli/framework/shell-quote.js'
 
 test.each([
   ['/app/a=b', '/app/a=b', '/app/a=b'],
@@ -8,5 +8,5 @@ test.each([
   ['=ls', "'=ls'", '"=ls"'],
   ["it's $HOME", "'it'\\''s $HOME'", '"it\'s $HOME"'],
 ])('%j', (argument, posix, windows) => {
-  expect([shellQuoted(argument), shellQuoted(argument, 'windows')]).toEqual([posix, windows])
+  expect([shellQuote(argument), shellQuote(argument, 'windows')]).toEqual([posix, windows])
 })

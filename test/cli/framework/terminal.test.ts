@@ -28,7 +28,10 @@ afterAll(async () => {
 /** Runs a line of shell in a terminal; $T is tsctl. */
 function inTerminal(line: string) {
   const env = {
-    ...{ PATH: process.env.PATH, T: programWords().join(' '), DIR: dir, SHELL: '/bin/sh' },
+    PATH: process.env.PATH,
+    T: programWords().join(' '),
+    DIR: dir,
+    SHELL: '/bin/sh',
     ETCDCTL_ENDPOINTS: server.endpoint,
   }
   const child = spawn('script', ['-qec', line, '/dev/null'], { env })

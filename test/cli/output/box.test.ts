@@ -2,8 +2,8 @@
 import CliTable3 from 'cli-table3'
 import fc from 'fast-check'
 import { expect, test, vi } from 'vitest'
-import { boxTexts, libraryBox, streamedBox } from '../../../src/cli/output/box.js'
-import { loadPaint, noPaint } from '../../../src/cli/output/ink.js'
+import { drawStreaming, drawTable, drawWithLibrary } from '../../../src/cli/output/box.js'
+import { loadPaint, noPaint } from '../../../src/cli/output/colors.js'
 
 const titles = ['KEY', 'HEALTH', 'ERROR']
 const unit = fc.constantFrom(...'ab |宽é\n', 'true', 'e\u0301', 'น้ำ', '👨\u200d👩\u200d👧', '🫠')
@@ -11,7 +11,7 @@ const row = fc.array(fc.string({ unit, maxLength: 6 }), { minLength: 3, maxLengt
 const box = fc.record({
   titles: fc.constant(titles),
   rows: fc.array(row, { maxLength: 6 }),
-  isLeft: fc.array(fc.boolean(), { minLength: 3, maxLength: 3 }),
+  isLeftAligned: fc.array(fc.boolean(), { minLength: 3, maxLength: 3 }),
 })
 
 test.each([
@@ -22,9 +22,9 @@ test.each([
 ] as const)('both drawers give the same bytes: %s, colour %s', async (tableStyle, isColored) => {
   const look = { tableStyle, paint: await loadPaint(isColored) }
   const property = fc.property(box, (one) => {
-    expect([...streamedBox(one, look)].join('')).toBe(libraryBox(one, look))
+    expect([...drawStreaming(one, look)].join('')).toBe(drawWithLibrary(one, look))
   })
-  fc.assert(property, { examples: [[{ titles, rows: [], isLeft: [true, false, false] }]] })
+  fc.assert(property, { examples: [[{ titles, rows: [], isLeftAligned: [true, false, false] }]] })
 })
 
 test.each([
@@ -33,7 +33,9 @@ test.each([
 ])('%i rows call cli-table3 %i times', (length, calls) => {
   using draw = vi.spyOn(CliTable3.prototype, 'toString')
   const rows = Array.from({ length }, () => ['a', 'true', ''])
-  const texts = [...boxTexts({ titles, rows, isLeft: [] }, { tableStyle: 'ascii', paint: noPaint })]
+  const texts = [
+    ...drawTable({ titles, rows, isLeftAligned: [] }, { tableStyle: 'ascii', paint: noPaint }),
+  ]
   expect(texts.join('').split('\n')).toHaveLength(length + 5)
   expect(draw).toHaveBeenCalledTimes(calls)
 })

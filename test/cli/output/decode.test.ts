@@ -2,8 +2,8 @@
 import { readFileSync } from 'node:fs'
 import path from 'node:path'
 import { describe, expect, test } from 'vitest'
-import { decodedText, decodedValue, decodingWith } from '../../../src/cli/output/decode.js'
-import { formatFor } from '../../../src/cli/output/format.js'
+import { decodeValue, newValueDecoder, renderDecodedValue } from '../../../src/cli/output/decode.js'
+import { loadFormat } from '../../../src/cli/output/format.js'
 import type { FormatSettings } from '../../../src/cli/output/result.js'
 import { RangeResponse } from '../../../src/protocol/etcd/gen/rpc.js'
 import { bytes } from '../../support/bytes.js'
@@ -28,7 +28,7 @@ test.each([
     { apiVersion: 'v9', kind: 'Gizmo' },
   ],
 ])('%s', (_what, value, expected) => {
-  expect(decodedValue(bytes(value))).toEqual(expected)
+  expect(decodeValue(bytes(value))).toEqual(expected)
 })
 
 test('keys that are not printable are escaped on a terminal, with --decode alone', async () => {
@@ -37,15 +37,15 @@ test('keys that are not printable are escaped on a terminal, with --decode alone
   const message = Buffer.from(RangeResponse.encode(response).finish())
   const printed = async (settings: Partial<FormatSettings>): Promise<string[]> => {
     const all = { hex: false, tableStyle: 'ascii', color: false, isTerminal: true } as const
-    const format = await formatFor('simple', { ...all, ...settings })
+    const format = await loadFormat('simple', { ...all, ...settings })
     const pieces = [...format.range({ valuesOnly: false }).add(message)]
     const { stdout } = format.print({ kind: 'get', response })
     return [Buffer.concat(pieces).toString(), Buffer.from(stdout).toString()]
   }
   const raw = '/a\x1b[2J\ntext\n'
   const escaped = '"/a\\x1b[2J"\ntext\n'
-  expect(await printed({ decodedText: decodingWith([]).text })).toEqual([escaped, escaped])
-  expect(await printed({ decodedText: decodingWith([]).text, isTerminal: false })).toEqual([
+  expect(await printed({ decodedText: newValueDecoder([]).text })).toEqual([escaped, escaped])
+  expect(await printed({ decodedText: newValueDecoder([]).text, isTerminal: false })).toEqual([
     raw,
     raw,
   ])
@@ -67,7 +67,7 @@ describe('for a person', () => {
         '00000010  6e 64 20 6d 6f 72 65                              |nd more|\n',
     ],
   ])('%j', (value, expected) => {
-    expect(decodedText(bytes(value))).toBe(expected)
+    expect(renderDecodedValue(bytes(value))).toBe(expected)
   })
 })
 

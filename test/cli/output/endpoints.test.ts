@@ -2,7 +2,7 @@
 // recorded JSON is read into rows and printed as JSON and fields again. What 3.7 adds to the
 // fields of 3.4 is taken out before they are compared.
 import { expect, test } from 'vitest'
-import { formatFor } from '../../../src/cli/output/format.js'
+import { loadFormat } from '../../../src/cli/output/format.js'
 import type { Result } from '../../../src/cli/output/result.js'
 import { HashKVResponse, StatusResponse } from '../../../src/protocol/etcd/gen/rpc.js'
 import { exactNumbers, messageFrom, nanoseconds, recordedCases, stdoutOf } from './recorded.js'
@@ -39,7 +39,7 @@ function resultOf(json: string): Result {
 }
 
 async function printed(result: Result, name: 'json' | 'fields'): Promise<string> {
-  const format = await formatFor(name, { hex: false, tableStyle: 'ascii', color: false })
+  const format = await loadFormat(name, { hex: false, tableStyle: 'ascii', color: false })
   return String(format.print(result).stdout)
 }
 

@@ -1,9 +1,9 @@
 // Tables on a terminal: no line is longer than it is, and nothing of the answer is missing. Into a
 // pipe, and for etcdctl, they are as wide as they get.
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { newGrowingTable } from '../../../src/cli/output/growing-table.js'
-import { noPaint } from '../../../src/cli/output/ink.js'
-import { cutTo, folded, textWidth } from '../../../src/cli/output/text-width.js'
+import { noPaint } from '../../../src/cli/output/colors.js'
+import { newStreamingTable } from '../../../src/cli/output/streaming-table.js'
+import { textWidth, truncateText, wrapText } from '../../../src/cli/output/text-width.js'
 import { type Embedded, startEmbedded } from '../../support/embedded.js'
 import { run } from '../framework/run.js'
 
@@ -74,40 +74,40 @@ test('status on a narrow terminal says what is left out', async () => {
   const { stdout, stderr } = await tsctl(['status'], { terminal: { columns: 60 } })
   const lines = plain(`${stdout}`).split('\n')
   expect(lines.filter((line) => textWidth(line) > 60)).toEqual([])
-  expect(stderr).toMatch(/^no room for ROUND TRIP.*: -w table has all$/m)
+  expect(stderr).toMatch(/^columns hidden: ROUND TRIP.*; use -w table$/m)
 })
 
 test('a table that grows keeps its widths', () => {
   const columns = [
-    { name: 'key', isLeft: true, value: ({ key }: { key: string }) => key },
+    { name: 'key', isLeftAligned: true, value: ({ key }: { key: string }) => key },
     { name: 'revision', value: ({ revision }: { revision: number }) => revision },
   ]
   // The rows are made for these columns.
-  const table = newGrowingTable(columns as never, {
+  const table = newStreamingTable(columns as never, {
     hex: false,
-    look: { tableStyle: 'ascii', paint: noPaint },
-    terminal: { width: 40, textWidth, folded, cutTo },
+    appearance: { tableStyle: 'ascii', paint: noPaint },
+    terminal: { width: 40, textWidth, wrapText, truncateText },
   })
   const first = table.add([{ key: 'a', revision: 1 }])
   const later = table.add([{ key: 'b'.repeat(50), revision: 12 }])
   expect(first.split('\n')).toHaveLength(5)
   expect(later).toBe(`| ${'b'.repeat(23)}… |       12 |\n`)
-  expect(table.isCut).toBe(true)
+  expect(table.isTruncated).toBe(true)
 })
 
 test('texts are folded and cut by the columns that they take', () => {
   expect(textWidth('漢字e\u0301')).toBe(5)
-  expect(folded('漢字漢字', 5)).toEqual(['漢字', '漢字'])
-  expect(cutTo('漢字漢字', 5)).toBe('漢字…')
-  expect(cutTo('plain', 5)).toBe('plain')
+  expect(wrapText('漢字漢字', 5)).toEqual(['漢字', '漢字'])
+  expect(truncateText('漢字漢字', 5)).toBe('漢字…')
+  expect(truncateText('plain', 5)).toBe('plain')
 })
 
 test('an emoji sequence takes two columns and is never split', () => {
   const family = '👨\u200d👩\u200d👧'
   expect(textWidth(family)).toBe(2)
-  expect(cutTo(family.repeat(3), 5)).toBe(`${family.repeat(2)}…`)
+  expect(truncateText(family.repeat(3), 5)).toBe(`${family.repeat(2)}…`)
   for (const start of ['', 'a', 'ab', 'abc', 'abcd']) {
-    expect(folded(start + family.repeat(200), 1)).toEqual([...start, ...Array(200).fill(family)])
+    expect(wrapText(start + family.repeat(200), 1)).toEqual([...start, ...Array(200).fill(family)])
   }
 })
 

@@ -4,7 +4,7 @@ import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import path from 'node:path'
 import { expect, test } from 'vitest'
-import { formatFor } from '../../../src/cli/output/format.js'
+import { loadFormat } from '../../../src/cli/output/format.js'
 import { type FormatName, formatNames, type Result } from '../../../src/cli/output/result.js'
 import { checkout } from '../../support/program.js'
 import { samples } from './samples.js'
@@ -12,7 +12,7 @@ import { samples } from './samples.js'
 const folder = new URL('../../../fixtures/golden/output/', import.meta.url)
 const isUpdate = process.env.UPDATE_GOLDEN === '1'
 
-type LoadFormat = typeof formatFor
+type LoadFormat = typeof loadFormat
 
 /** Returns `formatFor` from the build, loaded as the command loads it. */
 function builtFormatFor(): LoadFormat {
@@ -69,7 +69,7 @@ async function goldenText(load: LoadFormat, kind: string): Promise<string> {
 
 test.each(Object.keys(samples))('%s prints what its golden file holds', async (kind) => {
   const file = new URL(`${kind}.txt`, folder)
-  const text = await goldenText(formatFor, kind)
+  const text = await goldenText(loadFormat, kind)
   if (isUpdate) writeFileSync(file, text)
   expect(existsSync(file) ? readFileSync(file, 'utf8') : '').toBe(text)
 })
@@ -81,7 +81,7 @@ test.each(Object.keys(samples))('%s prints the same in the build', async (kind) 
 
 test('an unknown name is refused, and names are exact', async () => {
   for (const name of ['', 'JSON', 'yml', 'tables', 'Simple']) {
-    const formatting = formatFor(name, { hex: false, tableStyle: 'ascii', color: false })
+    const formatting = loadFormat(name, { hex: false, tableStyle: 'ascii', color: false })
     await expect(formatting).rejects.toMatchObject({
       name: 'UnsupportedFormatError',
       message: 'unsupported output format',

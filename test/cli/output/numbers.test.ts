@@ -7,7 +7,7 @@ import {
   spacePaddedId,
   zeroPaddedId,
 } from '../../../src/cli/output/numbers.js'
-import { durationText } from '../../../src/protocol/etcd/duration.js'
+import { formatGoDuration } from '../../../src/protocol/etcd/duration.js'
 
 test.each([
   [0n, '0s'],
@@ -31,7 +31,7 @@ test.each([
   [90_061_000_000_001n, '25h1m1.000000001s'],
   [-1_500_000n, '-1.5ms'],
 ])('%d ns is %s', (ns, expected) => {
-  expect(durationText(ns)).toBe(expected)
+  expect(formatGoDuration(ns)).toBe(expected)
 })
 
 test.each([

@@ -1,7 +1,7 @@
 // The walk over undecoded answers must print what the decoded ones print, and survive any bytes.
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { formatFor } from '../../../src/cli/output/format.js'
+import { loadFormat } from '../../../src/cli/output/format.js'
 import type { FormatName } from '../../../src/cli/output/result.js'
 import { RangeResponse } from '../../../src/protocol/etcd/gen/rpc.js'
 
@@ -59,7 +59,7 @@ const settingsOf = ({ hex = false }: Way) => ({ hex, tableStyle: 'ascii', color:
 
 async function pieces(message: Buffer, way: Way): Promise<Buffer[]> {
   const { name, valuesOnly = false } = way
-  const format = await formatFor(name, settingsOf(way))
+  const format = await loadFormat(name, settingsOf(way))
   // A piece is only good until the next one, so each is copied at once.
   const printer = format.range({ valuesOnly })
   const printed: Buffer[] = []
@@ -70,7 +70,7 @@ async function pieces(message: Buffer, way: Way): Promise<Buffer[]> {
 
 async function decoded(message: Buffer, way: Way): Promise<Buffer> {
   const { name, valuesOnly = false } = way
-  const format = await formatFor(name, settingsOf(way))
+  const format = await loadFormat(name, settingsOf(way))
   const result = { kind: 'get', response: RangeResponse.decode(message), valuesOnly } as const
   return Buffer.from(format.print(result).stdout)
 }
@@ -87,10 +87,12 @@ describe.each(ways)('in $name (hex $hex, valuesOnly $valuesOnly)', (way) => {
   test('a range in several messages prints like the same range in one', async () => {
     const property = fc.asyncProperty(response, fc.array(fc.nat(12)), async (message, cuts) => {
       const { header, more, count, kvs } = message
-      const { range } = await formatFor(way.name, settingsOf(way))
+      const { range } = await loadFormat(way.name, settingsOf(way))
       const printer = range({ valuesOnly: way.valuesOnly === true })
       const parts = [0, ...cuts.sort((a, b) => a - b), kvs.length].map((from, at, all) => ({
-        ...{ header: undefined, more: false, count: '0' },
+        header: undefined,
+        more: false,
+        count: '0',
         kvs: kvs.slice(from, all[at + 1]),
       }))
       const rest = { header: undefined, kvs: [], more, count }
@@ -202,9 +204,9 @@ test.each(['table', 'csv', 'jsonl'])('%s has the rows of all messages', async (n
     return { ...kv, key: Buffer.from(text), value: Buffer.from(text.repeat(9)) }
   })
   const answer = { header: undefined, kvs, more: false, count: '3' }
-  const { print } = await formatFor(name, settings)
+  const { print } = await loadFormat(name, settings)
   const whole = String(print({ kind: 'get', response: answer }).stdout)
-  const printer = (await formatFor(name, settings)).range({ valuesOnly: false })
+  const printer = (await loadFormat(name, settings)).range({ valuesOnly: false })
   let text = ''
   for (const one of kvs) {
     for (const piece of printer.add(encoded({ ...answer, kvs: [one] }))) text += String(piece)

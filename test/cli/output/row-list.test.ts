@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import type { Column } from '../../../src/cli/output/column.js'
 import type { FormatSettings } from '../../../src/cli/output/result.js'
-import { type Batches, type RowList, rowPieces } from '../../../src/cli/output/row-list.js'
+import { type Batches, formatRowList, type RowList } from '../../../src/cli/output/row-list.js'
 
 interface Row {
   key: Buffer
@@ -11,7 +11,7 @@ interface Row {
 }
 
 const columns: readonly Column<Row>[] = [
-  { name: 'key', isLeft: true, value: ({ key }) => key },
+  { name: 'key', isLeftAligned: true, value: ({ key }) => key },
   { name: 'totalSize', value: ({ size }) => size, cell: ({ size }) => `${size} B` },
   { name: 'lease', title: 'HELD BY', value: ({ lease }) => lease },
 ]
@@ -22,7 +22,7 @@ const settings: FormatSettings = { hex: false, tableStyle: 'ascii', color: false
 
 async function* pieces(batches: Batches<Row>, name: string, more: Partial<FormatSettings> = {}) {
   const list: RowList<Row> = { columns, batches, simple: (out, { key }) => out.line(key) }
-  for await (const piece of rowPieces(list, name, { ...settings, ...more })) {
+  for await (const piece of formatRowList(list, name, { ...settings, ...more })) {
     yield piece.toString('latin1')
   }
 }

@@ -1,7 +1,7 @@
 // Boxes: compared with those that a real etcdctl 3.4 drew, cell by cell where 3.7 has more columns,
 // and with the look of 3.7.
 import { describe, expect, test } from 'vitest'
-import { formatFor } from '../../../src/cli/output/format.js'
+import { loadFormat } from '../../../src/cli/output/format.js'
 import type { FormatSettings, Result } from '../../../src/cli/output/result.js'
 import { HashKVResponse, StatusResponse } from '../../../src/protocol/etcd/gen/rpc.js'
 import {
@@ -16,7 +16,7 @@ import { samples } from './samples.js'
 
 async function drawn(result: Result, more: Partial<FormatSettings> = {}): Promise<string> {
   const settings = { hex: false, tableStyle: 'ascii', color: false, ...more } as const
-  const format = await formatFor('table', settings)
+  const format = await loadFormat('table', settings)
   return String(format.print(result).stdout)
 }
 

@@ -2,7 +2,7 @@
 // several formats: it is decoded from one of them and must give the bytes of all the others, but
 // for the differences between 3.4 and 3.7 that are named here one by one.
 import { describe, expect, test } from 'vitest'
-import { formatFor } from '../../../src/cli/output/format.js'
+import { loadFormat } from '../../../src/cli/output/format.js'
 import type { Format, FormatSettings } from '../../../src/cli/output/result.js'
 import { type Difference, differences, drawnHere } from '../../support/etcdctl-differences.js'
 import { type Case, recordedCases, resultOf, stdoutOf } from './recorded.js'
@@ -33,7 +33,7 @@ function expectedOf(one: Case): Buffer {
 async function printed(one: Case, source: Case): Promise<Buffer | undefined> {
   const result = resultOf(one, source)
   if (result === undefined) return undefined
-  const format: Format = await formatFor(one.format, settings)
+  const format: Format = await loadFormat(one.format, settings)
   return Buffer.from(format.print(result).stdout)
 }
 

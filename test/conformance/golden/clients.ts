@@ -3,7 +3,7 @@
 // that it runs for an event and that writes where it writes).
 import { spawn } from 'node:child_process'
 import { PassThrough, Writable } from 'node:stream'
-import { bytes } from '../../../src/cli/framework/context.js'
+import { argToBytes } from '../../../src/cli/framework/command.js'
 import { main } from '../../../src/cli/main.js'
 import { type Clock, systemClock } from '../../../src/platform/clock.js'
 import { systemFiles } from '../../../src/platform/files.js'
@@ -177,7 +177,7 @@ const inShell = (words: readonly string[]): string[] => [
 
 /** In the shell's quotes, every byte as it is. */
 function shellWord(word: string): string {
-  const data = bytes(word)
+  const data = argToBytes(word)
   if (isText([word])) return `'${word.replaceAll("'", "'\\''")}'`
   const escaped = [...data].map((byte) => `\\x${byte.toString(16).padStart(2, '0')}`)
   return `$'${escaped.join('')}'`

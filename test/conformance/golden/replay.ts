@@ -3,7 +3,7 @@
 // Where the recording slept, the replay waits for what the sleep was for: the first answer of the
 // server to a client that shows nothing, the output of what was just done, all of the expected
 // lines before a signal.
-import { argument } from '../../../src/cli/framework/context.js'
+import { bytesToArg } from '../../../src/cli/framework/command.js'
 import { startAnswerCountingProxy } from '../../support/answer-counting-proxy.js'
 import type { Client, Running } from './clients.js'
 import type { Case, Command, Outcome, Step } from './recording.js'
@@ -32,7 +32,7 @@ export async function runCase(one: Case, stage: Stage): Promise<Outcome> {
   for (const command of one.setup) {
     await runCommand(Array.isArray(command) ? { argv: command } : (command as Command), one, behind)
   }
-  const words = one.argv_b64?.map((word) => argument(Buffer.from(word, 'base64'))) ?? one.argv
+  const words = one.argv_b64?.map((word) => bytesToArg(Buffer.from(word, 'base64'))) ?? one.argv
   const steps = one.steps ?? (stage.client.name === 'tsctl' ? endless[one.name] : undefined)
   const played = { ...one, argv: words }
   if (steps === undefined) return runCommand(played, one, stage)

@@ -7,7 +7,7 @@ import http2 from 'node:http2'
 import { beforeAll, expect, it, onTestFinished } from 'vitest'
 import { Permission_Type } from '../../../src/protocol/etcd/gen/auth.js'
 import * as rpc from '../../../src/protocol/etcd/gen/rpc.js'
-import { frame } from '../../../src/protocol/grpc/frame.js'
+import { frameMessage } from '../../../src/protocol/grpc/message-framing.js'
 import { versionDifferences } from '../../server/version-differences.js'
 import {
   bytes,
@@ -145,7 +145,7 @@ onBoth({ config: fast, flags: [...(options.flags ?? []), '--bcrypt-cost=4'] }, (
     stream.on('error', () => {})
     const create = rpc.WatchRequest.fromPartial({ create_request: { key: bytes('ping') } })
     const answers = stream[Symbol.asyncIterator]()
-    stream.write(frame(rpc.WatchRequest.encode(create).finish()))
+    stream.write(frameMessage(rpc.WatchRequest.encode(create).finish()))
     await answers.next()
     await new Promise<void>((resolve, reject) => {
       session.ping((error) => (error ? reject(error) : resolve()))

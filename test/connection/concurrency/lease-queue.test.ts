@@ -1,13 +1,13 @@
 // The queue below locks and elections: its keys, its order, sessions that end, and what a client
 // that was out of reach makes of it.
 import { describe, expect, test } from 'vitest'
-import { leaders } from '../../../src/connection/concurrency/election.js'
+import { observeLeaders } from '../../../src/connection/concurrency/election.js'
 import {
-  newMutex,
-  placeKey,
+  createMutex,
+  joinQueue,
+  queueKey,
   queuePrefix,
-  takePlace,
-  untilFirst,
+  waitUntilFirst,
 } from '../../../src/connection/concurrency/lease-queue.js'
 import { openSession, type Session } from '../../../src/connection/concurrency/session.js'
 import type { Connection } from '../../../src/connection/connect.js'
@@ -33,7 +33,7 @@ test.each([
   ['7587863065422285323', 'queue/694d81417acd4a0b'],
   ['-1', 'queue/-1'],
 ])('the key of lease %s is %s, as Go prints it', (leaseId, key) => {
-  expect(placeKey(name, sessionOf(leaseId)).toString()).toBe(key)
+  expect(queueKey(name, sessionOf(leaseId)).toString()).toBe(key)
 })
 
 test('a name of any bytes stays what it is', () => {
@@ -106,7 +106,7 @@ function queueTests(serve: () => Promise<Served>): void {
     await using connection = await connected(server.endpoint)
     const session = await openSession(connection, 60)
     const take = (value: string) =>
-      takePlace(connection, { name, session, value: Buffer.from(value) }, {})
+      joinQueue(connection, { name, session, value: Buffer.from(value) }, {})
     const [once, twice] = [await take('a'), await take('b')]
     expect(twice).toMatchObject({ key: once.key, revision: once.revision, isFirst: true })
     const { kvs } = await connection.kv.range({ key: once.key })
@@ -119,7 +119,7 @@ function queueTests(serve: () => Promise<Served>): void {
     await using connection = await connected(server.endpoint)
     const sessions = [await openSession(connection, 60), await openSession(connection, 60)]
     const [one, other] = ['a', 'ab'].map((text, index) =>
-      newMutex(connection, sessions[index] ?? sessionOf('0'), Buffer.from(text)),
+      createMutex(connection, sessions[index] ?? sessionOf('0'), Buffer.from(text)),
     )
     await one?.lock(never)
     await other?.lock(never)
@@ -134,13 +134,13 @@ function queueTests(serve: () => Promise<Served>): void {
     await using near = await connected(server.endpoint)
     await using far = await connected(`127.0.0.1:${proxy.port}`)
     const session = await openSession(near, 60)
-    const first = await takePlace(near, { name, session, value: Buffer.alloc(0) }, {})
+    const first = await joinQueue(near, { name, session, value: Buffer.alloc(0) }, {})
     let isFirst = false
     const revision = first.revision + 1n
-    const waiting = untilFirst(far, { name, revision }, never).then(() => {
+    const waiting = waitUntilFirst(far, { name, revision }, never).then(() => {
       isFirst = true
     })
-    const watched = leaders(far, name, never)
+    const watched = observeLeaders(far, name, never)
     expect((await watched.next()).value?.kvs[0]?.key).toEqual(first.key)
     proxy.refuse()
     for (let i = 0; i < 3; i++) await near.kv.put({ key: first.key, ignore_lease: true })

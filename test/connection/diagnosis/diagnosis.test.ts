@@ -2,12 +2,12 @@
 // came at once or when the time was over; what `doctor` finds; and the remedy, which is carried out
 // as it was printed. Then the command has to work, and `doctor` to find nothing of it.
 import { describe, expect, test } from 'vitest'
-import { shellWord } from '../../../src/cli/framework/printed-command.js'
+import { quoteForLocalShell } from '../../../src/cli/framework/suggested-command.js'
 import {
-  diagnosis,
+  diagnose,
+  diagnosisTable,
   explanationLine,
-  type Sign,
-  table,
+  type Symptom,
 } from '../../../src/connection/diagnosis/diagnosis.js'
 import { type Run, run, type Surroundings } from '../../cli/framework/run.js'
 import { etcdSkipReason, skipsEtcd } from '../../support/real-etcd.js'
@@ -19,11 +19,11 @@ import { situations } from './situations.js'
 
 allowSlowTests()
 
-const signs = Object.keys(table) as Sign[]
+const signs = Object.keys(diagnosisTable) as Symptom[]
 
 interface Finding {
   readonly result: string
-  readonly problem?: Sign
+  readonly problem?: Symptom
   readonly seen: string
   readonly remedy?: string
 }
@@ -32,7 +32,7 @@ interface Finding {
 const patientDoctor = ['doctor', '-w', 'json', '--timeout=5s']
 
 describe('is told, found and cured', () => {
-  const lines = new Map<string, Set<Sign>>()
+  const lines = new Map<string, Set<Symptom>>()
 
   for (const situation of situations) {
     const { name, words = ['get', 'k'], get, isEtcds, isNobody = false } = situation
@@ -128,18 +128,18 @@ async function foundByDoctor(situation: Situation, scenery: Scenery): Promise<Fi
 describe('the table', () => {
   test('has no text twice', () => {
     for (const part of ['cause', 'remedy'] as const) {
-      const texts = signs.map((sign) => table[sign][part])
+      const texts = signs.map((sign) => diagnosisTable[sign][part])
       expect(texts.filter((text, index) => texts.indexOf(text) !== index)).toEqual([])
     }
   })
 
   test('fills in what was seen, quoted where it is part of a command', () => {
     const facts = { file: "it's" }
-    expect(diagnosis({ sign: 'keyEncrypted', facts }, shellWord)).toMatchObject({
+    expect(diagnose({ symptom: 'keyEncrypted', facts }, quoteForLocalShell)).toMatchObject({
       cause: "the private key it's is encrypted",
       remedy: expect.stringContaining("-in 'it'\\''s' -out"),
     })
-    expect(explanationLine({ sign: 'refused', facts: {} })).toMatch(
+    expect(explanationLine({ symptom: 'refused', facts: {} })).toMatch(
       /^nothing listens at \{where\}; /,
     )
   })
@@ -154,7 +154,9 @@ describe('the table', () => {
       [/ check /, /writes for a minute/],
     ]
     for (const [command, words] of announced) {
-      const remedies = signs.map((sign) => table[sign].remedy).filter((text) => command.test(text))
+      const remedies = signs
+        .map((sign) => diagnosisTable[sign].remedy)
+        .filter((text) => command.test(text))
       expect(remedies).not.toEqual([])
       for (const text of remedies) expect(text.slice(0, text.search(command))).toMatch(words)
     }

@@ -1,9 +1,9 @@
 // explanation-forms.ts: the lines of the diagnosis that may stand above an error, whatever facts
 // they name.
-import { type Sign, table } from '../../../src/connection/diagnosis/diagnosis.js'
+import { diagnosisTable, type Symptom } from '../../../src/connection/diagnosis/diagnosis.js'
 
-export function explanationForm(sign: Sign): RegExp {
-  const { cause, remedy } = table[sign]
+export function explanationForm(sign: Symptom): RegExp {
+  const { cause, remedy } = diagnosisTable[sign]
   const parts = `${cause}; ${remedy}`
     .split(/\{\w+\}/)
     .map((part) => part.replace(/[.*+?^${}()|[\]\\]/g, (letter) => `\\${letter}`))
@@ -11,6 +11,6 @@ export function explanationForm(sign: Sign): RegExp {
 }
 
 /** For tests that compare only what scripts read. */
-export const explanationForms: readonly RegExp[] = Object.keys(table).map((sign) =>
-  explanationForm(sign as Sign),
+export const explanationForms: readonly RegExp[] = Object.keys(diagnosisTable).map((sign) =>
+  explanationForm(sign as Symptom),
 )

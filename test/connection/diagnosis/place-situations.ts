@@ -7,7 +7,7 @@ import net from 'node:net'
 import path from 'node:path'
 import { systemClock } from '../../../src/platform/clock.js'
 import { startServer } from '../../../src/sdk/test-server/library.js'
-import { selfSigned } from '../../../src/server/tls/self-signed.js'
+import { createSelfSigned } from '../../../src/server/tls/self-signed.js'
 import type { Surroundings } from '../../cli/framework/run.js'
 import { freePorts } from '../../support/free-ports.js'
 import { tlsFixture } from '../../support/tls-fixture.js'
@@ -311,7 +311,7 @@ export const placeSituations: readonly Situation[] = [
       const file = path.join(await scene.dir(), 'server.crt')
       const start = async (leftMs: number, port = 0) => {
         const nowMs = systemClock.wall() - yearMs + leftMs
-        const tls = selfSigned(['127.0.0.1'], { nowMs, serial: Buffer.of(1) })
+        const tls = createSelfSigned(['127.0.0.1'], { nowMs, serial: Buffer.of(1) })
         await writeFile(file, tls.cert)
         return scene.own(await startServer({ port, tls }))
       }
@@ -346,7 +346,7 @@ export const placeSituations: readonly Situation[] = [
     doctor: 'notYetValid',
     async setUp(scene) {
       const nowMs = systemClock.wall() + 30 * 24 * 3_600_000
-      const tls = selfSigned(['127.0.0.1'], { nowMs, serial: Buffer.of(1) })
+      const tls = createSelfSigned(['127.0.0.1'], { nowMs, serial: Buffer.of(1) })
       const { port } = scene.own(await startServer({ tls }))
       const file = path.join(await scene.dir(), 'server.crt')
       await writeFile(file, tls.cert)

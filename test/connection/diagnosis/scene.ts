@@ -3,7 +3,7 @@ import { chmod, mkdtemp, readFile, rm } from 'node:fs/promises'
 import net from 'node:net'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
-import type { Sign } from '../../../src/connection/diagnosis/diagnosis.js'
+import type { Symptom } from '../../../src/connection/diagnosis/diagnosis.js'
 import { startServer } from '../../../src/sdk/test-server/library.js'
 import { type Run, run, type Surroundings } from '../../cli/framework/run.js'
 import { tlsFixture } from '../../support/tls-fixture.js'
@@ -13,13 +13,13 @@ export interface Situation {
   /** The command that fails there, where it is not `get k`. */
   readonly words?: readonly string[]
   /** What stands above its error; undefined: it works. */
-  readonly get: Sign | undefined
+  readonly get: Symptom | undefined
   /** Its exit code, where it is not 1. */
   readonly code?: number
   /** It goes on until its time limit: somebody may start the server meanwhile. */
   readonly waits?: true
   /** Among the findings. */
-  readonly doctor: Sign
+  readonly doctor: Symptom
   /** It ends with 0 all the same, and with 1 for --strict. */
   readonly isWarning?: true
   /** Needs a real etcd. */

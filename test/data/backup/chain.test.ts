@@ -3,13 +3,13 @@ import { readFileSync } from 'node:fs'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { BucketStore } from '../../../src/data/backup/bucket-store.js'
-import { lastFile, readChain } from '../../../src/data/backup/chain.js'
+import { lastSegment, readChain } from '../../../src/data/backup/chain.js'
+import { ChainWriter, LostWritesError } from '../../../src/data/backup/chain-writer.js'
 import { encodeFrame, frameKind } from '../../../src/data/backup/frames.js'
-import { compactedBy, momentAt, momentRecords } from '../../../src/data/backup/moment.js'
+import { compactRevisionAt, momentAt, openMomentRecords } from '../../../src/data/backup/moment.js'
 import { changeBlocks, encodeRecord } from '../../../src/data/backup/records.js'
 import { folderStore, SecondWriterError, type Store } from '../../../src/data/backup/store.js'
-import { ChainWriter, LostWritesError } from '../../../src/data/backup/writer.js'
-import { backupSource } from '../../../src/data/keyspace/backup.js'
+import { openBackupSource } from '../../../src/data/keyspace/backup-source.js'
 import { KeyReader } from '../../../src/data/snapshot/key-reader.js'
 import { systemClock } from '../../../src/platform/clock.js'
 import { FakeBucket } from '../../support/fake-bucket.js'
@@ -33,7 +33,7 @@ const writerOf = async (store: Store): Promise<ChainWriter> =>
 async function contentAt(store: Store, revision: number): Promise<string[] | undefined> {
   const moment = momentAt(await readChain(store), { history, revision })
   if (moment === undefined) return undefined
-  const records = await momentRecords(store, moment)
+  const records = await openMomentRecords(store, moment)
   try {
     return await textsOf(records)
   } finally {
@@ -54,15 +54,15 @@ test('a frame is what the manual says', () => {
 test('a moment is the last snapshot before it and the changes since', async () => {
   const { store } = await newStore()
   const writer = await writerOf(store)
-  await writer.begin({ history, cluster, after: 3 })
-  await writer.append(changesFrom(4, 'a=4'), { isWhole: true })
+  await writer.startSegment({ history, cluster, after: 3 })
+  await writer.append(changesFrom(4, 'a=4'), { isComplete: true })
   const first = await addSnapshot(writer, { 2: 'a=2', 3: 'b=3', 4: 'a=4' })
-  await writer.append(changesFrom(5, 'b', 'c=6'), { isWhole: true })
-  await writer.begin({ history, cluster, after: 6, snapshot: first })
-  await writer.append(changesFrom(7, 'a=7', 'a=8'), { isWhole: true })
+  await writer.append(changesFrom(5, 'b', 'c=6'), { isComplete: true })
+  await writer.startSegment({ history, cluster, after: 6, snapshot: first })
+  await writer.append(changesFrom(7, 'a=7', 'a=8'), { isComplete: true })
   const second = await addSnapshot(writer, { 6: 'c=6', 8: 'a=8' }, { compacted: 8 })
-  await writer.begin({ history, cluster, after: 8, snapshot: second })
-  await writer.append(changesFrom(9, 'd=9'), { isWhole: true })
+  await writer.startSegment({ history, cluster, after: 8, snapshot: second })
+  await writer.append(changesFrom(9, 'd=9'), { isComplete: true })
   await writer.close()
 
   expect(await contentAt(store, 1)).toEqual([])
@@ -81,13 +81,13 @@ test('values are read from the file that has them, however near others seem to b
   const { store } = await newStore()
   const writer = await writerOf(store)
   const snapshot = await addSnapshot(writer, { 2: 'a=2', 3: 'b=3' })
-  await writer.begin({ history, cluster, after: 3, snapshot })
-  await writer.append(changesFrom(4, 'c=4'), { isWhole: true })
-  await writer.begin({ history, cluster, after: 4 })
-  await writer.append(changesFrom(5, 'd=5'), { isWhole: true })
+  await writer.startSegment({ history, cluster, after: 3, snapshot })
+  await writer.append(changesFrom(4, 'c=4'), { isComplete: true })
+  await writer.startSegment({ history, cluster, after: 4 })
+  await writer.append(changesFrom(5, 'd=5'), { isComplete: true })
   await writer.close()
   const moment = momentAt(await readChain(store), { history, revision: 5 })
-  const records = moment && (await momentRecords(store, moment))
+  const records = moment && (await openMomentRecords(store, moment))
   const all = { from: Buffer.alloc(0), end: undefined }
   const texts: string[] = []
   if (records !== undefined) {
@@ -104,23 +104,23 @@ test('a moment is compacted as the cluster was by then', async () => {
   const writer = await writerOf(store)
   const hear = async (revision: number, compacted: number) => {
     const heard = { time: 1_000 * revision, revision, compacted }
-    await writer.heard(heard)
+    await writer.appendSample(heard)
     return heard
   }
   const snapshot = await addSnapshot(writer, {})
-  await writer.begin({ history, cluster, after: 1, snapshot })
-  await writer.append(changesFrom(2, 'a=1', 'b=1', 'c=1'), { isWhole: true })
+  await writer.startSegment({ history, cluster, after: 1, snapshot })
+  await writer.append(changesFrom(2, 'a=1', 'b=1', 'c=1'), { isComplete: true })
   await hear(3, 2)
   const heard = await hear(5, 4)
-  await writer.append(changesFrom(5, 'a=2'), { isWhole: true })
-  await writer.begin({ history, cluster, after: 5, heard })
-  await writer.append(changesFrom(6, 'b=2', 'c=2'), { isWhole: true })
+  await writer.append(changesFrom(5, 'a=2'), { isComplete: true })
+  await writer.startSegment({ history, cluster, after: 5, sample: heard })
+  await writer.append(changesFrom(6, 'b=2', 'c=2'), { isComplete: true })
   await hear(7, 6)
   await writer.close()
   const chain = await readChain(store)
   const compacted = [2, 3, 4, 5, 6, 7].map((revision) => {
     const moment = momentAt(chain, { history, revision })
-    return moment && compactedBy(store, moment)
+    return moment && compactRevisionAt(store, moment)
   })
   expect(await Promise.all(compacted)).toEqual([-1, 2, 2, 4, 4, 6])
 })
@@ -128,19 +128,20 @@ test('a moment is compacted as the cluster was by then', async () => {
 test('the last changes are read without earlier ones, also if a revision is a large one', async () => {
   const { files, store } = await newStore()
   const writer = await writerOf(store)
-  await writer.begin({ history, cluster, after: 1 })
+  await writer.startSegment({ history, cluster, after: 1 })
   // The fourth revision is longer than what is read at a time.
   const counts = [3, 1, 2, 9, 1, 1, 4, 1]
   for (const [at, count] of counts.entries()) {
     const changes = Array.from({ length: count }, () => change(at + 2, 'a', 'x'.repeat(300_000)))
-    await writer.append(changes, { isWhole: true })
+    await writer.append(changes, { isComplete: true })
   }
   await writer.close()
-  const file = lastFile(await readChain(store))
+  const file = lastSegment(await readChain(store))
   if (file === undefined) throw new Error('there is no file')
   const countAfter = async (after: number): Promise<number> => {
     let count = 0
-    for await (const block of changeBlocks(store, file, { after, place: 0 })) count += block.count
+    for await (const block of changeBlocks(store, file, { after, baseOffset: 0 }))
+      count += block.count
     return count
   }
   for (let at = 0; at <= counts.length; at++) {
@@ -156,11 +157,11 @@ test('changes that nobody has part two runs', async () => {
   const { store } = await newStore()
   const writer = await writerOf(store)
   const first = await addSnapshot(writer, { 2: 'a=2' })
-  await writer.begin({ history, cluster, after: 2, snapshot: first })
-  await writer.append(changesFrom(3, 'a=3'), { isWhole: true })
-  await writer.begin({ history, cluster, after: 9 })
+  await writer.startSegment({ history, cluster, after: 2, snapshot: first })
+  await writer.append(changesFrom(3, 'a=3'), { isComplete: true })
+  await writer.startSegment({ history, cluster, after: 9 })
   const second = await addSnapshot(writer, { 8: 'b=8', 9: 'a=9' }, { compacted: 8 })
-  await writer.begin({ history, cluster, after: 9, snapshot: second })
+  await writer.startSegment({ history, cluster, after: 9, snapshot: second })
   await writer.close()
 
   const { runs, problems } = await readChain(store)
@@ -174,10 +175,10 @@ test('a missing file is a hole, and told', async () => {
   const { store } = await newStore()
   const writer = await writerOf(store)
   const snapshot = await addSnapshot(writer, { 2: 'a=2' })
-  await writer.begin({ history, cluster, after: 2, snapshot })
+  await writer.startSegment({ history, cluster, after: 2, snapshot })
   for (const after of [3, 4]) {
-    await writer.append(changesFrom(after, `a=${after}`), { isWhole: true })
-    await writer.begin({ history, cluster, after })
+    await writer.append(changesFrom(after, `a=${after}`), { isComplete: true })
+    await writer.startSegment({ history, cluster, after })
   }
   await writer.close()
   const [, , middle = ''] = (await store.list()).map(({ name }) => name)
@@ -191,20 +192,22 @@ test('a missing file is a hole, and told', async () => {
 test('two writers notice each other before they write to the same file', async () => {
   const { store } = await newStore()
   const [one, other] = [await writerOf(store), await writerOf(store)]
-  await one.begin({ history, cluster, after: 1 })
-  await expect(other.begin({ history, cluster, after: 1 })).rejects.toThrow(SecondWriterError)
+  await one.startSegment({ history, cluster, after: 1 })
+  await expect(other.startSegment({ history, cluster, after: 1 })).rejects.toThrow(
+    SecondWriterError,
+  )
 })
 
 test('what a lifecycle rule has deleted is named', async () => {
   const bucket = new FakeBucket({ random: seededRandom(1) })
   const { signal } = new AbortController()
-  const uploading = { clock: systemClock, everyMs: 60_000, signal, tell: () => {} }
+  const uploading = { clock: systemClock, intervalMs: 60_000, signal, log: () => {} }
   const opened = () => new BucketStore(bucket.user(), 'prod', uploading)
   const writer = await writerOf(opened())
   const snapshot = await addSnapshot(writer, { 2: 'a=2' })
-  await writer.begin({ history, cluster, after: 2, snapshot })
+  await writer.startSegment({ history, cluster, after: 2, snapshot })
   for (const revision of [3, 4, 5]) {
-    await writer.append(changesFrom(revision, `a=${revision}`), { isWhole: true })
+    await writer.append(changesFrom(revision, `a=${revision}`), { isComplete: true })
     await writer.sync()
   }
   const part = [...bucket.objects.keys()].at(-2) ?? ''
@@ -215,14 +218,14 @@ test('what a lifecycle rule has deleted is named', async () => {
   expect((await readChain(opened())).problems).toEqual([missing])
 
   bucket.objects.set(part, content)
-  await (await writerOf(opened())).begin({ history, cluster, after: 5 })
+  await (await writerOf(opened())).startSegment({ history, cluster, after: 5 })
   bucket.objects.delete(part)
   expect((await readChain(opened())).problems[0]).toBe(missing)
   await expect(contentAt(opened(), 5)).rejects.toThrow(`the rest ${reason}`)
 
   bucket.objects.delete(`prod/${snapshot.file}`)
   const machine = { files: new FakeFiles({ random: seededRandom(1) }), clock: systemClock }
-  const reading = backupSource(
+  const reading = openBackupSource(
     { ...machine, bucket: async () => bucket.user() },
     { path: 's3://fake/prod' },
   )
@@ -233,9 +236,9 @@ test('a byte that has changed is damage, and no other changes', async () => {
   const { files, store } = await newStore()
   const writer = await writerOf(store)
   const snapshot = await addSnapshot(writer, { 2: 'a=2' })
-  await writer.begin({ history, cluster, after: 2, snapshot })
-  await writer.append(changesFrom(3, 'a=3', 'a=4'), { isWhole: true })
-  await writer.begin({ history, cluster, after: 4 })
+  await writer.startSegment({ history, cluster, after: 2, snapshot })
+  await writer.append(changesFrom(3, 'a=3', 'a=4'), { isComplete: true })
+  await writer.startSegment({ history, cluster, after: 4 })
   await writer.close()
   const [, { name = '', size = 0 } = {}] = await store.list()
   const handle = await files.open(`/backup/${name}`, 'write')
@@ -248,9 +251,9 @@ test('a file that was cut, and one of a later format, are told', async () => {
   const { files, store } = await newStore()
   const writer = await writerOf(store)
   const snapshot = await addSnapshot(writer, { 2: 'a=2' })
-  await writer.begin({ history, cluster, after: 2, snapshot })
-  await writer.append(changesFrom(3, 'a=3', 'a=4'), { isWhole: true })
-  await writer.begin({ history, cluster, after: 4 })
+  await writer.startSegment({ history, cluster, after: 2, snapshot })
+  await writer.append(changesFrom(3, 'a=3', 'a=4'), { isComplete: true })
+  await writer.startSegment({ history, cluster, after: 4 })
   const [, { name = '', size = 0 } = {}] = await store.list()
   const handle = await files.open(`/backup/${name}`, 'write')
   await handle.truncate(size - 1)
@@ -259,7 +262,7 @@ test('a file that was cut, and one of a later format, are told', async () => {
   await expect(contentAt(store, 4)).rejects.toThrow(`backup /backup/${name} at`)
   const header = Buffer.from(JSON.stringify({ format: 2, history, cluster, after: 4 }))
   const later = await writer.create('changes')
-  await later.append(encodeFrame(frameKind.begin, 0, [header]))
+  await later.append(encodeFrame(frameKind.header, 0, [header]))
   await later.close()
   await writer.close()
   await expect(readChain(store)).rejects.toThrow('was written by a newer tsctl')
@@ -268,7 +271,7 @@ test('a file that was cut, and one of a later format, are told', async () => {
 const newBucket = async (seed: number) => {
   const files = new FakeBucket({ random: seededRandom(seed) })
   const signal = new AbortController().signal
-  const uploading = { clock: systemClock, everyMs: 1, signal, tell: () => {} }
+  const uploading = { clock: systemClock, intervalMs: 1, signal, log: () => {} }
   const store = (): Store => {
     files.kill()
     return new BucketStore(files.user(), 'backup', uploading)
@@ -299,7 +302,7 @@ test.each(places)('what was synced to $what outlasts a kill, once and in order',
       const store = reopened()
       const chain = await readChain(store)
       expect(chain.problems).toEqual([])
-      const last = chain.runs.at(-1)?.files.at(-1)?.last ?? 0
+      const last = chain.runs.at(-1)?.segments.at(-1)?.last ?? 0
       expect(last).toBeGreaterThanOrEqual(synced)
       expect(last).toBeLessThanOrEqual(revision)
       const expected = Array.from({ length: last - 1 }, (_, at) => `${at + 2} k=${at + 2}`)
@@ -330,10 +333,10 @@ async function written(
     Object.fromEntries(Array.from({ length: revision - 1 }, (_, at) => [at + 2, `k=${at + 2}`]))
   try {
     let writer = await writerOf(reopened())
-    const begin = (more = {}) => writer.begin({ history, cluster, after: revision, ...more })
+    const begin = (more = {}) => writer.startSegment({ history, cluster, after: revision, ...more })
     const append = () => {
       revision++
-      return writer.append(changesFrom(revision, `k=${revision}`), { isWhole: true })
+      return writer.append(changesFrom(revision, `k=${revision}`), { isComplete: true })
     }
     await begin()
     for (const step of steps) {
@@ -348,8 +351,8 @@ async function written(
       } else if (step === 'part') {
         revision++
         const changes = changesFrom(revision, `k=${revision}`)
-        await writer.append(changes, { isWhole: false })
-        await writer.append(changes, { isWhole: true })
+        await writer.append(changes, { isComplete: false })
+        await writer.append(changes, { isComplete: true })
       } else if (step === 'snapshot') {
         const snapshot = await addSnapshot(writer, values())
         await begin({ snapshot })
@@ -359,7 +362,7 @@ async function written(
         const store = reopened()
         writer = await writerOf(store)
         // What was not synced may be gone, and would come again.
-        revision = lastFile(await readChain(store))?.last ?? 1
+        revision = lastSegment(await readChain(store))?.last ?? 1
         await begin()
       }
       if (!['append', 'part', 'reopen'].includes(step)) synced = revision

@@ -1,10 +1,14 @@
 // The keys that were changed between any two revisions of a backup, in however many files they are.
 import { expect, test } from 'vitest'
 import { finishedFiles, readChain } from '../../../src/data/backup/chain.js'
-import { changedKeys, changesBetween, filesBetween } from '../../../src/data/backup/changed-keys.js'
+import { ChainWriter } from '../../../src/data/backup/chain-writer.js'
+import {
+  changedKeys,
+  changesBetween,
+  segmentsBetween,
+} from '../../../src/data/backup/changed-keys.js'
 import { writeIndex } from '../../../src/data/backup/key-index.js'
 import { folderStore } from '../../../src/data/backup/store.js'
-import { ChainWriter } from '../../../src/data/backup/writer.js'
 import { FakeFiles, seededRandom } from '../../support/fake-files.js'
 import { changesFrom } from './changes.js'
 
@@ -15,32 +19,32 @@ test.each([1, 2, 3])('all changed keys are told, and no others, by seed %i', asy
   const store = folderStore('/backup', files)
   const writer = new ChainWriter(store, await readChain(store), () => 1000)
   const about = { history: 'h', cluster: 'c' }
-  await writer.begin({ ...about, after: 1 })
+  await writer.startSegment({ ...about, after: 1 })
   const [lost, last] = [15, 40]
   const keys = new Map<number, string>()
   for (let revision = 2; revision <= last; revision++) {
-    if (revision === lost) await writer.begin({ ...about, after: lost })
+    if (revision === lost) await writer.startSegment({ ...about, after: lost })
     if (revision === lost) continue
     const key = 'abcdefgh'[random(8)] as string
     keys.set(revision, key)
     const text = random(3) === 0 ? key : `${key}=${revision}`
-    await writer.append(changesFrom(revision, text), { isWhole: true })
-    if (random(4) === 0) await writer.begin({ ...about, after: revision })
+    await writer.append(changesFrom(revision, text), { isComplete: true })
+    if (random(4) === 0) await writer.startSegment({ ...about, after: revision })
   }
   await writer.close()
   const { runs } = await readChain(store)
   const { signal } = new AbortController()
   for (const finished of finishedFiles(runs)) {
-    if (random(2) === 0) await writeIndex(store, finished, { from: store, signal })
+    if (random(2) === 0) await writeIndex(store, finished, { readStore: store, signal })
   }
   const interval = { from: Buffer.from('b'), end: Buffer.from('g') }
   for (let after = 1; after <= last; after++) {
     for (let to = after; to <= last; to++) {
       const between = [...keys].filter(([revision]) => revision > after && revision <= to)
       const expected = new Set(between.map(([, key]) => key).filter((key) => /[b-f]/.test(key)))
-      const found = await changedKeys(store, runs, { interval, after, to, keysMax: 5 })
+      const found = await changedKeys(store, runs, { interval, after, to, maxKeys: 5 })
       expect(found).toEqual(after < lost && to >= lost ? undefined : expected)
-      const files = filesBetween(runs, { after, to }) ?? []
+      const files = segmentsBetween(runs, { after, to }) ?? []
       const told: [number, string][] = []
       for await (const changes of changesBetween(store, files, { interval, after, to })) {
         for (const { revision, pair } of changes) told.push([revision, `${pair.key}`])

@@ -1,10 +1,10 @@
 // changes.ts: changes as a watch brings them, and snapshot files that go with them.
 
-import type { SnapshotNote } from '../../../src/data/backup/begin.js'
-import type { ChainWriter } from '../../../src/data/backup/writer.js'
+import type { ChainWriter } from '../../../src/data/backup/chain-writer.js'
+import type { SnapshotInfo } from '../../../src/data/backup/segment-header.js'
 import type { Records } from '../../../src/data/snapshot/records.js'
 import { KeyValue } from '../../../src/protocol/etcd/gen/kv.js'
-import { type Change, Pair } from '../../../src/protocol/etcd/pair.js'
+import { type Change, KeyValueView } from '../../../src/protocol/etcd/key-value-view.js'
 import { encodeRevision, metaKey } from '../../../src/storage/schema.js'
 import { database, record, snapshotOf } from '../snapshot/files.js'
 
@@ -14,11 +14,18 @@ export function change(revision: number, key: string, value?: string): Change {
     value === undefined
       ? { key: Buffer.from(key), mod_revision: `${revision}` }
       : {
-          ...{ key: Buffer.from(key), value: Buffer.from(value), version: '1' },
-          ...{ create_revision: `${revision}`, mod_revision: `${revision}` },
+          key: Buffer.from(key),
+          value: Buffer.from(value),
+          version: '1',
+          create_revision: `${revision}`,
+          mod_revision: `${revision}`,
         }
   const bytes = Buffer.from(KeyValue.encode(KeyValue.fromPartial(fields)).finish())
-  return { revision, isDeletion: value === undefined, pair: new Pair(bytes, 0, bytes.length) }
+  return {
+    revision,
+    isDeletion: value === undefined,
+    pair: new KeyValueView(bytes, 0, bytes.length),
+  }
 }
 
 /** `a=1`, or `a` for a deletion, one for each revision from `from` on. */
@@ -33,7 +40,7 @@ export async function addSnapshot(
   writer: ChainWriter,
   texts: Record<number, string>,
   { compacted = -1 }: { compacted?: number } = {},
-): Promise<SnapshotNote> {
+): Promise<SnapshotInfo> {
   const records = Object.entries(texts).map(([revision, text]) => {
     const [key = '', value] = text.split('=')
     return record(Number(revision), key, value)
@@ -48,7 +55,10 @@ export async function addSnapshot(
   await file.sync()
   await file.close()
   return {
-    ...{ file: file.name, size: bytes.length, compacted, time: 0 },
+    file: file.name,
+    size: bytes.length,
+    compacted,
+    time: 0,
     revision: Math.max(1, ...Object.keys(texts).map(Number)),
     auth: { isEnabled: false, revision: 0 },
   }
@@ -61,7 +71,7 @@ export async function textsOf(records: Records): Promise<string[]> {
     for (let at = 0; at < block.count; at++) {
       const revision = Number(block.bytes.readBigUInt64BE(block.keyStart(at)))
       if (revision > records.lastRevision) break
-      const { key, value } = new Pair(block.bytes, block.valueStart(at), block.valueEnd(at))
+      const { key, value } = new KeyValueView(block.bytes, block.valueStart(at), block.valueEnd(at))
       const isDeletion = block.valueStart(at) - block.keyStart(at) === 18
       texts.push(`${revision} ${key}${isDeletion ? '' : `=${value}`}`)
     }

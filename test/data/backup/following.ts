@@ -1,8 +1,8 @@
 // following.ts: a follower in this process, for a test.
 
 import type { Connection } from '../../../src/connection/connect.js'
+import { type BackupAgentDeps, runBackupAgent } from '../../../src/data/backup/backup-agent.js'
 import { readChain } from '../../../src/data/backup/chain.js'
-import { type FollowParts, follow } from '../../../src/data/backup/follower.js'
 import type { Store } from '../../../src/data/backup/store.js'
 import { systemClock } from '../../../src/platform/clock.js'
 import { systemRandom } from '../../../src/platform/random.js'
@@ -24,7 +24,7 @@ export interface Following {
 export function following(
   store: Store,
   connection: Connection,
-  more: Partial<FollowParts> = {},
+  more: Partial<BackupAgentDeps> = {},
 ): Following {
   const told: string[] = []
   const waiting = new Set<() => void>()
@@ -33,12 +33,19 @@ export function following(
     told.push(text)
     for (const look of waiting) look()
   }
-  const ended = follow({
-    ...{ store, connection, tell, signal: stopping.signal, snapshotEveryMs: dayMs },
-    ...{ clock: systemClock, random: systemRandom, ...more },
+  const ended = runBackupAgent({
+    store,
+    connection,
+    log: tell,
+    signal: stopping.signal,
+    snapshotEveryMs: dayMs,
+    clock: systemClock,
+    random: systemRandom,
+    ...more,
   }).catch((error: unknown) => error)
   return {
-    ...{ told, ended },
+    told,
+    ended,
     said: (what) =>
       new Promise((resolve) => {
         const isMeant =
@@ -53,7 +60,7 @@ export function following(
       }),
     async reached(revision) {
       for (;;) {
-        const last = (await readChain(store)).runs.at(-1)?.files.at(-1)?.last ?? 0
+        const last = (await readChain(store)).runs.at(-1)?.segments.at(-1)?.last ?? 0
         if (last >= revision) return
         await new Promise((resolve) => systemClock.after(20, () => resolve(undefined)))
       }

@@ -6,7 +6,7 @@ import { Journal } from '../../../src/data/backup/journal.js'
 import { folderStore } from '../../../src/data/backup/store.js'
 import { systemClock } from '../../../src/platform/clock.js'
 import { systemRandom } from '../../../src/platform/random.js'
-import type { Change } from '../../../src/protocol/etcd/pair.js'
+import type { Change } from '../../../src/protocol/etcd/key-value-view.js'
 import { FakeBucket } from '../../support/fake-bucket.js'
 import { FakeFiles, seededRandom } from '../../support/fake-files.js'
 import { changesFrom } from './changes.js'
@@ -16,14 +16,17 @@ test('parts of a revision count when the next one comes, and a hole is noticed',
   await files.makeDir('/backup')
   const store = folderStore('/backup', files)
   const { signal } = new AbortController()
-  const parts = { store, signal, clock: systemClock, random: systemRandom, tell: () => {} }
+  const parts = { store, signal, clock: systemClock, random: systemRandom, log: () => {} }
   const journal = await Journal.open(parts)
-  await journal.goOn({ cluster: 'c', revision: 4, slack: 0 }, { isSame: false, hasAll: false })
-  const lastWritten = async () => (await readChain(store)).runs.at(-1)?.files.at(-1)?.last
+  await journal.resume(
+    { cluster: 'c', revision: 4, appliedIndexOffset: 0 },
+    { isSameHistory: false, hasAllRevisions: false },
+  )
+  const lastWritten = async () => (await readChain(store)).runs.at(-1)?.segments.at(-1)?.last
   const [five, six, seven, eight] = changesFrom(5, 'a=5', 'b=6', 'c=7', 'd=8')
   const lastAfter = async (change: Change | undefined, isWhole: boolean) => {
-    await journal.write({ changes: change ? [change] : [], isWhole })
-    return [journal.place?.last, await lastWritten()]
+    await journal.write({ changes: change ? [change] : [], isComplete: isWhole })
+    return [journal.position?.last, await lastWritten()]
   }
   expect(await lastAfter(five, true)).toEqual([5, 5])
   expect(await lastAfter(six, false)).toEqual([5, 5])
@@ -45,18 +48,21 @@ test('a backup in a bucket reaches as far as has gone up', async () => {
       return { cancel: () => {} }
     },
   }
-  const parts = { clock, signal: new AbortController().signal, tell: () => {} }
+  const parts = { clock, signal: new AbortController().signal, log: () => {} }
   const bucket = new FakeBucket({ random: seededRandom(1) }).user()
-  const store = new BucketStore(bucket, 'prod', { ...parts, everyMs: 5000 })
+  const store = new BucketStore(bucket, 'prod', { ...parts, intervalMs: 5000 })
   const journal = await Journal.open({ ...parts, store, random: systemRandom })
-  await journal.goOn({ cluster: 'c', revision: 4, slack: 0 }, { isSame: false, hasAll: false })
+  await journal.resume(
+    { cluster: 'c', revision: 4, appliedIndexOffset: 0 },
+    { isSameHistory: false, hasAllRevisions: false },
+  )
   for (const [at, revision] of [5, 6].entries()) {
-    await journal.write({ changes: changesFrom(revision, 'a=1'), isWhole: true })
-    await journal.heard({ time: at, revision, compacted: 0 })
-    expect(journal.reach?.last).toBe([undefined, 5][at])
+    await journal.write({ changes: changesFrom(revision, 'a=1'), isComplete: true })
+    await journal.writeSample({ time: at, revision, compacted: 0 })
+    expect(journal.progress?.last).toBe([undefined, 5][at])
     send()
-    while (journal.reach?.last !== revision) await new Promise(setImmediate)
-    expect(journal.reach.reached?.time).toBe(at)
+    while (journal.progress?.last !== revision) await new Promise(setImmediate)
+    expect(journal.progress.reached?.time).toBe(at)
   }
   await journal.close()
 })

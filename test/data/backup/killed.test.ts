@@ -2,11 +2,11 @@
 // its connection, or the S3 server. The long form is `npx tsx scripts/prove-backup.ts --bucket`.
 import { expect, test } from 'vitest'
 import { BucketStore } from '../../../src/data/backup/bucket-store.js'
-import { lastFile, readChain } from '../../../src/data/backup/chain.js'
-import { lockedBucket } from '../../../src/data/backup/lock.js'
-import { momentAt, momentRecords } from '../../../src/data/backup/moment.js'
+import { lastSegment, readChain } from '../../../src/data/backup/chain.js'
+import { lockBucket } from '../../../src/data/backup/lock.js'
+import { momentAt, openMomentRecords } from '../../../src/data/backup/moment.js'
 import { openBucket } from '../../../src/data/s3/bucket.js'
-import { bucketSettings } from '../../../src/data/s3/settings.js'
+import { loadBucketSettings } from '../../../src/data/s3/settings.js'
 import { type Clock, systemClock } from '../../../src/platform/clock.js'
 import { systemFiles as files } from '../../../src/platform/files.js'
 import { systemRandom } from '../../../src/platform/random.js'
@@ -35,7 +35,7 @@ async function bucketAt(endpoint: string, { env }: S3Server) {
     random: systemRandom,
     env: { ...env, AWS_ENDPOINT_URL: endpoint },
   }
-  return openBucket('proving', await bucketSettings(machine))
+  return openBucket('proving', await loadBucketSettings(machine))
 }
 
 function faultsFrom(random: (limit: number) => number): FaultyS3['fault'] {
@@ -64,8 +64,8 @@ describeWithS3('a backup in a bucket', () => {
       const stopping = new AbortController()
       const { signal } = stopping
       between.fault = undefined
-      const uploading = { clock, everyMs: 1000, signal, tell: () => {} }
-      const locked = await lockedBucket(await bucketAt(between.endpoint, server), 'prod', uploading)
+      const uploading = { clock, intervalMs: 1000, signal, log: () => {} }
+      const locked = await lockBucket(await bucketAt(between.endpoint, server), 'prod', uploading)
       const follower = following(locked.store, connection, { signal })
       if (seen === 1) await follower.said('took a snapshot')
       await follower.reached(await writeMany(1))
@@ -83,7 +83,7 @@ describeWithS3('a backup in a bucket', () => {
       stopping.abort()
       await follower.ended
       await expect(locked.unlock()).rejects.toThrow('SlowDown')
-      const last = lastFile(await readChain(reader()))?.last ?? 0
+      const last = lastSegment(await readChain(reader()))?.last ?? 0
       expect(last).toBeGreaterThanOrEqual(wanted)
       told.push(...(await toldChanges(connection, { from: seen + 1, to: last })))
       // The next follower cannot fetch again what the bucket has lost.
@@ -92,10 +92,10 @@ describeWithS3('a backup in a bucket', () => {
     }
     const chain = await readChain(reader())
     expect(chain).toMatchObject({ problems: [], runs: [{}] })
-    const history = lastFile(chain)?.begin.history ?? ''
+    const history = lastSegment(chain)?.header.history ?? ''
     const moment = momentAt(chain, { history, revision: seen })
     if (moment === undefined) throw new Error(`nothing at revision ${seen}`)
-    await using records = await momentRecords(reader(), moment)
+    await using records = await openMomentRecords(reader(), moment)
     expect(await textsOf(records)).toEqual(told)
   })
 })

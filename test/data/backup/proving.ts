@@ -10,16 +10,16 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { Connection } from '../../../src/connection/connection.js'
 import { openEnd } from '../../../src/connection/key-range.js'
 import { BucketStore } from '../../../src/data/backup/bucket-store.js'
-import { type Chain, lastFile, readChain } from '../../../src/data/backup/chain.js'
-import { momentAt, momentRecords } from '../../../src/data/backup/moment.js'
+import { type Chain, lastSegment, readChain } from '../../../src/data/backup/chain.js'
+import { momentAt, openMomentRecords } from '../../../src/data/backup/moment.js'
 import { gapsOf } from '../../../src/data/backup/status.js'
 import { folderStore, type Store } from '../../../src/data/backup/store.js'
-import { revisionAt } from '../../../src/data/backup/timeline.js'
+import { revisionAtTime } from '../../../src/data/backup/timeline.js'
 import { verifyBackup } from '../../../src/data/backup/verify.js'
 import { openBucket } from '../../../src/data/s3/bucket.js'
 import { BucketFiles } from '../../../src/data/s3/files.js'
-import { bucketSettings } from '../../../src/data/s3/settings.js'
-import { hashOf } from '../../../src/data/snapshot/hashkv.js'
+import { loadBucketSettings } from '../../../src/data/s3/settings.js'
+import { hashRecords } from '../../../src/data/snapshot/hashkv.js'
 import { KeyReader } from '../../../src/data/snapshot/key-reader.js'
 import { systemClock } from '../../../src/platform/clock.js'
 import { type Files, systemFiles } from '../../../src/platform/files.js'
@@ -47,7 +47,9 @@ export interface ProofOptions {
 type Place = Pick<ProofOptions, 'place' | 'store' | 'files' | 'env'>
 
 export const inFolder = (place: string): Place => ({
-  ...{ place, store: folderStore(place, systemFiles), files: systemFiles },
+  place,
+  store: folderStore(place, systemFiles),
+  files: systemFiles,
 })
 
 /** `env` says where the bucket is, and who asks. */
@@ -56,7 +58,7 @@ export async function inBucket(
   env: Readonly<Record<string, string>>,
 ): Promise<Place> {
   const machine = { files: systemFiles, clock: systemClock, random: systemRandom, env }
-  const bucket = openBucket(name, await bucketSettings(machine))
+  const bucket = openBucket(name, await loadBucketSettings(machine))
   const files = new BucketFiles({ ...machine, bucket: async () => bucket })
   const store = new BucketStore(bucket, prefix)
   return { place: `s3://${name}/${prefix}`, store, files, env }
@@ -171,11 +173,16 @@ export async function proveBackup(cluster: ProcessCluster, options: ProofOptions
     await killing
     await follower.stop('SIGTERM')
   }
-  const { snapshotCount, problems } = await verifyBackup({ store, files, tell: () => {} })
+  const { snapshotCount, problems } = await verifyBackup({ store, files, onStep: () => {} })
   const proof = await compared(store, { states, hashes, compacted })
   return {
-    ...{ revisions: newest, memberKills, followerKills: follower.kills, compactions },
-    ...{ ...proof, snapshots: snapshotCount, problems: [...problems, ...proof.problems] },
+    revisions: newest,
+    memberKills,
+    followerKills: follower.kills,
+    compactions,
+    ...proof,
+    snapshots: snapshotCount,
+    problems: [...problems, ...proof.problems],
   }
 }
 
@@ -278,7 +285,7 @@ class Follower {
   }
 }
 
-const historyOf = (chain: Chain): string => lastFile(chain)?.begin.history ?? ''
+const historyOf = (chain: Chain): string => lastSegment(chain)?.header.history ?? ''
 
 async function compared(
   store: Store,
@@ -308,8 +315,8 @@ async function compared(
       hashesInGaps++
       continue
     }
-    const records = await momentRecords(store, moment)
-    const made = await hashOf(records, { compactRevision, limit: revision })
+    const records = await openMomentRecords(store, moment)
+    const made = await hashRecords(records, { compactRevision, limit: revision })
     await records.close()
     if (made.hash === hash) sameHashes++
     else problems.push(`revision ${revision} has hash ${made.hash}, not ${hash}`)
@@ -322,7 +329,7 @@ async function compared(
 type Moment = NonNullable<ReturnType<typeof momentAt>>
 
 async function digestAt(store: Store, moment: Moment): Promise<string> {
-  const records = await momentRecords(store, moment)
+  const records = await openMomentRecords(store, moment)
   const all = { from: Buffer.alloc(0), end: undefined }
   const texts: string[] = []
   const reader = new KeyReader(records, moment.revision)
@@ -345,7 +352,7 @@ async function wrongTimes(
 ): Promise<string[]> {
   const problems: string[] = []
   for (const { time } of states) {
-    const found = await revisionAt(store, chain, time)
+    const found = await revisionAtTime(store, chain, time)
     if (found.kind !== 'found') continue
     const from = states.findLast((state) => state.time < time - spanMs)?.newest ?? 0
     const to = states.find((state) => state.time > time + spanMs)?.newest ?? found.revision

@@ -1,10 +1,10 @@
 // timeline.test.ts: a time becomes a revision, or a reason why nobody can know it.
 import { expect, test } from 'vitest'
-import type { Heard } from '../../../src/data/backup/begin.js'
 import { readChain } from '../../../src/data/backup/chain.js'
+import { ChainWriter } from '../../../src/data/backup/chain-writer.js'
+import type { RevisionSample } from '../../../src/data/backup/segment-header.js'
 import { folderStore } from '../../../src/data/backup/store.js'
-import { revisionAt } from '../../../src/data/backup/timeline.js'
-import { ChainWriter } from '../../../src/data/backup/writer.js'
+import { revisionAtTime } from '../../../src/data/backup/timeline.js'
 import { FakeFiles, seededRandom } from '../../support/fake-files.js'
 import { changesFrom } from './changes.js'
 
@@ -21,20 +21,27 @@ async function foundAt(steps: readonly [number, string, number?][], seconds: rea
   const store = folderStore('/backup', files)
   let now = 0
   const writer = new ChainWriter(store, await readChain(store), () => now * 1000)
-  let heard: Heard | undefined
+  let heard: RevisionSample | undefined
   for (const [second, step, revision = 0] of steps) {
     now = second
-    if (step === 'change') await writer.append(changesFrom(revision, large), { isWhole: true })
+    if (step === 'change') await writer.append(changesFrom(revision, large), { isComplete: true })
     else if (step === 'begin') {
-      await writer.begin({ history, cluster, after: revision, ...(heard && { heard }) })
+      await writer.startSegment({
+        history,
+        cluster,
+        after: revision,
+        ...(heard && { sample: heard }),
+      })
     } else {
       heard = { time: now * 1000, revision, compacted }
-      await writer.heard(heard)
+      await writer.appendSample(heard)
     }
   }
   await writer.close()
   const chain = await readChain(store)
-  const found = await Promise.all(seconds.map((second) => revisionAt(store, chain, second * 1000)))
+  const found = await Promise.all(
+    seconds.map((second) => revisionAtTime(store, chain, second * 1000)),
+  )
   return found.map((one) => (one.kind === 'found' ? one.revision : one.kind))
 }
 

@@ -1,7 +1,7 @@
 // Whether a user may write a plan is asked in many transactions at once, and still told in order.
 import { expect, test } from 'vitest'
 import type { Connection } from '../../../src/connection/connect.js'
-import { firstDenied } from '../../../src/data/keyspace/apply.js'
+import { findDeniedKey } from '../../../src/data/keyspace/apply.js'
 import { EtcdError } from '../../../src/protocol/etcd/rpc-errors.js'
 
 const keys = Array.from({ length: 3000 }, (_, at) => Buffer.from(`${at}`))
@@ -19,6 +19,6 @@ test.each([[[]], [['0']], [['300', '700']], [['1100', '2999']], [['2999']]])(
       return { header: undefined, succeeded: false, responses: [] }
     }
     const connection = { kv: { txn } } as Pick<Connection, 'kv'>
-    expect((await firstDenied(connection, plan(), {}))?.toString()).toBe(denied[0])
+    expect((await findDeniedKey(connection, plan(), {}))?.toString()).toBe(denied[0])
   },
 )

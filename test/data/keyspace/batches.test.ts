@@ -1,6 +1,6 @@
 // Batches of pairs: as many as are worth it, and few where values are large.
 import { expect, test } from 'vitest'
-import { pairsOf } from '../../../src/data/keyspace/pairs.js'
+import { decodeKeyValues } from '../../../src/data/keyspace/key-values.js'
 import { RangeResponse } from '../../../src/protocol/etcd/gen/rpc.js'
 
 test.each([
@@ -11,5 +11,5 @@ test.each([
   const value = Buffer.alloc(valueBytes)
   const kvs = Array.from({ length: count }, (_, at) => ({ key: Buffer.from(`${at}`), value }))
   const answer = RangeResponse.encode(RangeResponse.fromPartial({ kvs })).finish()
-  expect([...pairsOf(Buffer.from(answer))].map(({ length }) => length)).toEqual(sizes)
+  expect([...decodeKeyValues(Buffer.from(answer))].map(({ length }) => length)).toEqual(sizes)
 })

@@ -2,10 +2,10 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { openEnd } from '../../../src/connection/key-range.js'
-import { differences } from '../../../src/data/keyspace/compare.js'
+import { compareSources } from '../../../src/data/keyspace/compare.js'
 import type { Source } from '../../../src/data/keyspace/source.js'
 import { KeyValue } from '../../../src/protocol/etcd/gen/kv.js'
-import { Pair } from '../../../src/protocol/etcd/pair.js'
+import { KeyValueView } from '../../../src/protocol/etcd/key-value-view.js'
 
 /** A value, and the revision of its last change. */
 type Contents = Record<string, readonly [value: string, revision: number]>
@@ -17,13 +17,13 @@ interface Held extends Source {
 
 /** Pairs in batches of these sizes. */
 function sourceOf(contents: Contents, timeline: string, sizes: readonly number[]): Held {
-  const pairOf = (name: string, withValue: boolean): Pair | undefined => {
+  const pairOf = (name: string, withValue: boolean): KeyValueView | undefined => {
     const [value, revision] = contents[name] ?? []
     if (value === undefined) return undefined
     const shown = withValue ? Buffer.from(value) : Buffer.alloc(0)
     const kv = { key: Buffer.from(name), value: shown, mod_revision: String(revision) }
     const bytes = Buffer.from(KeyValue.encode(KeyValue.fromPartial(kv)).finish())
-    return new Pair(bytes, 0, bytes.length)
+    return new KeyValueView(bytes, 0, bytes.length)
   }
   const held: Partial<Held> = {
     valuesRead: 0,
@@ -66,7 +66,7 @@ test.each(['one history', 'two histories'])(
         const older = sourceOf(before, 'a', batches[0])
         const newer = sourceOf(changed, histories === 'one history' ? 'a' : 'b', batches[1])
         const found: unknown[] = []
-        for await (const some of differences({ before: older, after: newer }, all)) {
+        for await (const some of compareSources({ before: older, after: newer }, all)) {
           found.push(...some.map((one) => [`${one.key}`, text(one.before), text(one.after)]))
         }
         const names = [...new Set([...Object.keys(before), ...Object.keys(after)])].sort()
@@ -79,7 +79,7 @@ test.each(['one history', 'two histories'])(
   },
 )
 
-const text = (pair: Pair | undefined): string | undefined => pair?.value.toString()
+const text = (pair: KeyValueView | undefined): string | undefined => pair?.value.toString()
 
 test.each([
   ['keys that were changed', false, [1, 2]],
@@ -88,7 +88,7 @@ test.each([
   const before = sourceOf({ a: ['1', 1], b: ['1', 1], c: ['1', 1] }, 'x', [2])
   const after = sourceOf({ a: ['1', 1], b: ['2', 2], c: ['1', 1], d: ['1', 3] }, 'x', [3])
   const found: string[] = []
-  for await (const some of differences({ before, after }, all, { keysOnly })) {
+  for await (const some of compareSources({ before, after }, all, { keysOnly })) {
     found.push(...some.map(({ key }) => `${key}`))
   }
   expect(found).toEqual(['b', 'd'])

@@ -1,7 +1,7 @@
 // counting.ts: how much of a cluster was read, whatever came of it.
 
 import type { Connection } from '../../../src/connection/connect.js'
-import { withoutPairs } from '../../../src/protocol/etcd/range-rest.js'
+import { summarizeRange } from '../../../src/protocol/etcd/range-summary.js'
 
 interface Counting {
   connection: Connection
@@ -13,7 +13,7 @@ interface Counting {
 export function counting(real: Connection): Counting {
   let [keysRead, callCount] = [0, 0]
   const counted = (message: Buffer): Buffer => {
-    keysRead += withoutPairs(message).count
+    keysRead += summarizeRange(message).count
     return message
   }
   const connection: Connection = {

@@ -5,10 +5,10 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import fc from 'fast-check'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { yamlText } from '../../../src/cli/output/yaml.js'
+import { formatYaml } from '../../../src/cli/output/yaml.js'
 import { openEnd } from '../../../src/connection/key-range.js'
-import { type Exported, exported } from '../../../src/data/keyspace/exported.js'
-import { exportIn, openExport } from '../../../src/data/keyspace/open-export.js'
+import { createExportSource, type ExportSource } from '../../../src/data/keyspace/export-source.js'
+import { openExport, openExportFromBuffer } from '../../../src/data/keyspace/open-export.js'
 import { systemFiles as files } from '../../../src/platform/files.js'
 
 const count = 4000
@@ -21,8 +21,8 @@ const header = { tsctlExport: 1, prefix: 'k', separator: '/', revision: 9, count
 const rows = Array.from({ length: count }, (_, at) => ({ key: keyOf(at), value: longValue(at) }))
 
 const lines = [header, ...rows, { end: count }].map((row) => `${JSON.stringify(row)}\n`).join('')
-const items = rows.map((row) => yamlText([row])).join('')
-const yaml = `${yamlText(header)}keys:\n${items}${yamlText({ end: count })}`
+const items = rows.map((row) => formatYaml([row])).join('')
+const yaml = `${formatYaml(header)}keys:\n${items}${formatYaml({ end: count })}`
 const texts: Readonly<Record<string, string>> = {
   lines,
   yaml,
@@ -38,7 +38,7 @@ beforeAll(async () => {
 })
 afterAll(() => rm(dir, { recursive: true }))
 
-async function opened(content: string): Promise<Exported> {
+async function opened(content: string): Promise<ExportSource> {
   const file = path.join(dir, 'export')
   await writeFile(file, content)
   const found = await openExport(file, { files, mayLackFiles: false })
@@ -46,7 +46,7 @@ async function opened(content: string): Promise<Exported> {
   return found
 }
 
-const allOf = async (source: Exported, from: string, end: string): Promise<string[][]> => {
+const allOf = async (source: ExportSource, from: string, end: string): Promise<string[][]> => {
   const range = { key: Buffer.from(from), range_end: Buffer.from(end) }
   const found: string[][] = []
   for await (const pairs of source.pairs(range, { detail: 'values' })) {
@@ -93,16 +93,21 @@ test.each([
   ['bytes of another code page', lines.replace('"1111', '"\xe4'), /line 3: it is not UTF-8/],
 ])('%s is refused with its line', async (_what, content, why) => {
   const encoding = content.includes('\xe4') ? 'latin1' : 'utf8'
-  await expect(exportIn('x', Buffer.from(content, encoding))).rejects.toThrow(why)
+  await expect(openExportFromBuffer('x', Buffer.from(content, encoding))).rejects.toThrow(why)
 })
 
 test('the keys of any ranges are counted in one reading', async () => {
-  const source = await exportIn('x', Buffer.from(lines))
+  const source = await openExportFromBuffer('x', Buffer.from(lines))
   if (source === undefined) throw new Error('it is no export')
   let readings = 0
-  const { name, level, close } = source
-  const counting = exported({
-    ...{ name, level, close, count, revision: 9, ttls: new Map() },
+  const { name, directory, close } = source
+  const counting = createExportSource({
+    name,
+    directory,
+    close,
+    count,
+    revision: 9,
+    ttls: new Map(),
     pairs(range, options) {
       readings++
       return source.pairs(range, options)
@@ -135,5 +140,7 @@ test.each([
     `it has ${count} keys, and its last line counts 7;`,
   ],
 ])('an export that lacks %s is not complete', async (_what, content, why) => {
-  await expect(exportIn('x', Buffer.from(content))).rejects.toThrow(`x is not complete: ${why}`)
+  await expect(openExportFromBuffer('x', Buffer.from(content))).rejects.toThrow(
+    `x is not complete: ${why}`,
+  )
 })

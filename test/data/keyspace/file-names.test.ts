@@ -3,9 +3,9 @@ import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import {
   distinctName,
-  fileNames,
-  isNoKey,
-  keyOfNames,
+  fileNamesToKey,
+  isIgnoredName,
+  keyToFileNames,
 } from '../../../src/data/keyspace/file-names.js'
 
 const separator = Buffer.from('/')
@@ -26,14 +26,14 @@ test.each([
   ['a\u0308', 'a%CC%88'],
   ['%value', '%25value'],
 ])('%s is at %s', (key, names) => {
-  expect(fileNames(Buffer.from(key), separator).join('/')).toBe(names)
+  expect(keyToFileNames(Buffer.from(key), separator).join('/')).toBe(names)
 })
 
 test('the key that is named like the level has a name of its own', () => {
-  expect(fileNames(undefined, separator)).toEqual(['%value'])
-  expect(keyOfNames(['%value'], level)).toEqual(Buffer.from('app'))
-  expect(keyOfNames(['a', '%value'], level)).toEqual(Buffer.from('app/a'))
-  expect(keyOfNames(['%value'], { ...level, basis: Buffer.alloc(0) })).toBeUndefined()
+  expect(keyToFileNames(undefined, separator)).toEqual(['%value'])
+  expect(fileNamesToKey(['%value'], level)).toEqual(Buffer.from('app'))
+  expect(fileNamesToKey(['a', '%value'], level)).toEqual(Buffer.from('app/a'))
+  expect(fileNamesToKey(['%value'], { ...level, basis: Buffer.alloc(0) })).toBeUndefined()
 })
 
 const part = fc.oneof(
@@ -48,18 +48,18 @@ const anyKey = fc
 test('every key comes back, also from a disk that takes letters apart', () => {
   fc.assert(
     fc.property(anyKey, (key) => {
-      const names = fileNames(key, separator)
+      const names = keyToFileNames(key, separator)
       const whole = Buffer.concat([level.basis, key])
-      expect(keyOfNames(names, level)).toEqual(whole)
+      expect(fileNamesToKey(names, level)).toEqual(whole)
       expect(
-        keyOfNames(
+        fileNamesToKey(
           names.map((one) => one.normalize('NFD')),
           level,
         ),
       ).toEqual(whole)
       for (const name of names) {
         expect(name).toMatch(/^[^/<>:"\\|?*\p{Cc}]*[^/<>:"\\|?*\p{Cc}. ~]$/u)
-        expect(isNoKey(name)).toBe(false)
+        expect(isIgnoredName(name)).toBe(false)
         expect(Buffer.byteLength(name)).toBeLessThanOrEqual(150)
       }
     }),
@@ -74,6 +74,6 @@ describe('a name that differs from another one in case alone', () => {
     ['%2Ea', '%2EA', '%2E%61'],
   ])('%s beside %s is %s', (name, other, expected) => {
     expect(distinctName(name, other)).toBe(expected)
-    expect(keyOfNames([expected], level)).toEqual(keyOfNames([name], level))
+    expect(fileNamesToKey([expected], level)).toEqual(fileNamesToKey([name], level))
   })
 })

@@ -5,14 +5,14 @@ import { expect, test } from 'vitest'
 import type { Connection } from '../../../src/connection/connect.js'
 import { openEnd, prefixRange } from '../../../src/connection/key-range.js'
 import { finishedFiles, readChain } from '../../../src/data/backup/chain.js'
+import { ChainWriter } from '../../../src/data/backup/chain-writer.js'
 import { writeIndex } from '../../../src/data/backup/key-index.js'
 import { folderStore } from '../../../src/data/backup/store.js'
 import { takeSnapshot } from '../../../src/data/backup/take-snapshot.js'
-import { ChainWriter } from '../../../src/data/backup/writer.js'
-import { backupSource } from '../../../src/data/keyspace/backup.js'
-import { clusterSource } from '../../../src/data/keyspace/cluster.js'
-import { differences } from '../../../src/data/keyspace/compare.js'
-import type { Compared, Source } from '../../../src/data/keyspace/source.js'
+import { openBackupSource } from '../../../src/data/keyspace/backup-source.js'
+import { createClusterSource } from '../../../src/data/keyspace/cluster-source.js'
+import { compareSources } from '../../../src/data/keyspace/compare.js'
+import type { ComparableSource, Source } from '../../../src/data/keyspace/source.js'
 import { systemClock as clock } from '../../../src/platform/clock.js'
 import { startEmbedded } from '../../support/embedded.js'
 import { FakeFiles, seededRandom } from '../../support/fake-files.js'
@@ -54,7 +54,7 @@ class Recorder {
     if (to === this.#last) return
     const span = { range: all, from: this.#last + 1, to, isLastKnown: true }
     for await (const changes of pastEvents(span)) {
-      await this.#writer?.append(changes, { isWhole: true })
+      await this.#writer?.append(changes, { isComplete: true })
     }
     while (this.#last < to) this.covered.push(++this.#last)
   }
@@ -63,24 +63,24 @@ class Recorder {
   async nextFile(): Promise<void> {
     await this.#file({})
     const finished = finishedFiles((await readChain(this.#store)).runs).at(-1)
-    if (finished) await writeIndex(this.#store, finished, { from: this.#store, signal })
+    if (finished) await writeIndex(this.#store, finished, { readStore: this.#store, signal })
   }
 
   at(revision: number | undefined): Promise<Source> {
     const parts = { files: this.#files, clock, bucket: () => Promise.reject(new Error()) }
-    return backupSource(parts, { path: '/backup', revision })
+    return openBackupSource(parts, { path: '/backup', revision })
   }
 
   async #file(more: object): Promise<void> {
     const { header } = await this.#connection.maintenance.status({})
     const cluster = BigInt(header?.cluster_id ?? 0).toString(16)
-    await this.#writer?.begin({ history: 'h', cluster, after: this.#last, ...more })
+    await this.#writer?.startSegment({ history: 'h', cluster, after: this.#last, ...more })
   }
 }
 
-async function found(sides: { before: Compared; after: Compared }, range = all) {
+async function found(sides: { before: ComparableSource; after: ComparableSource }, range = all) {
   const texts: string[] = []
-  for await (const some of differences(sides, range)) {
+  for await (const some of compareSources(sides, range)) {
     texts.push(...some.map(({ key, before, after }) => `${key}: ${text(before)}, ${text(after)}`))
   }
   return texts
@@ -90,7 +90,7 @@ const text = (pair: { value: Buffer; modRevision: number } | undefined): string 
   pair === undefined ? '-' : `${pair.value}@${pair.modRevision}`
 
 /** The same source, with nothing to go by but its values. */
-const plain = (source: Compared): Compared => ({
+const plain = (source: ComparableSource): ComparableSource => ({
   timeline: {},
   pairs: (range, options) => source.pairs(range, options),
   get: (keys) => source.get(keys),
@@ -149,7 +149,7 @@ test('a moment of a backup and its cluster differ in what all their values say',
       for (const one of happened) await doStep[one]()
       const pick = (): number => recorder.covered[random(recorder.covered.length)] ?? 0
       const cluster = (to: Connection, revision?: number) =>
-        clusterSource({ connection: to, clock, call: {} }, { name: 'c', revision })
+        createClusterSource({ connection: to, clock, call: {} }, { name: 'c', revision })
       const [older, newer] = [await recorder.at(pick()), await recorder.at(pick())]
       const past = pick()
       const range = random(2) === 0 ? all : prefixRange(Buffer.from('k'))
@@ -186,7 +186,7 @@ test('a cluster that was restored has the same ID, and another history', async (
   for (const key of ['k/c', 'k/d', 'k/e']) await put(other, key)
   await recorder.record()
   const before = await recorder.at(recorder.covered[0])
-  const after = clusterSource({ connection: other, clock, call: {} }, { name: 'c' })
+  const after = createClusterSource({ connection: other, clock, call: {} }, { name: 'c' })
   expect(await found({ before, after })).toEqual(['k/c: -, @12', 'k/d: -, @13', 'k/e: -, @14'])
   for (const one of connections) await one.close()
 })

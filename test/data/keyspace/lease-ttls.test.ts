@@ -1,6 +1,6 @@
 // The times of many leases take few rounds of calls, and no call is made twice.
 import { expect, test } from 'vitest'
-import { type LeaseTtls, learnTtls } from '../../../src/data/keyspace/lease-ttls.js'
+import { fetchTtls, type LeaseTtls } from '../../../src/data/keyspace/lease-ttls.js'
 
 test('each lease is asked for once, and a limited number at a time', async () => {
   const asked: bigint[] = []
@@ -14,8 +14,8 @@ test('each lease is asked for once, and a limited number at a time', async () =>
   }
   const leases = Array.from({ length: 100 }, (_, at) => BigInt(at))
   const known: LeaseTtls = new Map()
-  await learnTtls(known, [...leases.slice(0, 50), 3n, 3n], ttlOf)
-  await learnTtls(known, leases, ttlOf)
+  await fetchTtls(known, [...leases.slice(0, 50), 3n, 3n], ttlOf)
+  await fetchTtls(known, leases, ttlOf)
   expect(asked).toEqual(leases.slice(1))
   expect([0n, 3n, 7n, 99n].map((lease) => known.get(lease))).toEqual([
     undefined,

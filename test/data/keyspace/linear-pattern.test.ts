@@ -2,7 +2,7 @@
 // and end where that one does not.
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { linearPattern } from '../../../src/data/keyspace/linear-pattern.js'
+import { compileLinearPattern } from '../../../src/data/keyspace/linear-pattern.js'
 import { globPattern, regexPattern } from '../../../src/data/keyspace/pattern.js'
 import { SourceError } from '../../../src/data/keyspace/source.js'
 
@@ -41,7 +41,7 @@ test('any expression finds what the engine finds with it', () => {
   fc.assert(
     fc.property(source, flags, fc.array(text, { minLength: 1 }), (source, flags, texts) => {
       const expression = new RegExp(source, flags)
-      const pattern = linearPattern(expression)
+      const pattern = compileLinearPattern(expression)
       expect(texts.map((one) => pattern?.test(one))).toEqual(
         texts.map((one) => expression.test(one)),
       )

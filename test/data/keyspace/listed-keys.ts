@@ -3,7 +3,7 @@
 import { type KeyRange, openEnd } from '../../../src/connection/key-range.js'
 import type { Source } from '../../../src/data/keyspace/source.js'
 import { KeyValue } from '../../../src/protocol/etcd/gen/kv.js'
-import { Pair } from '../../../src/protocol/etcd/pair.js'
+import { KeyValueView } from '../../../src/protocol/etcd/key-value-view.js'
 
 export interface ListedKeys extends Pick<Source, 'pairs' | 'usage' | 'firstKeys'> {
   readonly calls: number
@@ -18,7 +18,7 @@ export function listedKeys(names: readonly string[], { isFar = false } = {}): Li
   const pairs = [...names].sort().map((name) => {
     const key = Buffer.from(name, 'latin1')
     const bytes = Buffer.from(KeyValue.encode(KeyValue.fromPartial({ key, value: key })).finish())
-    return new Pair(bytes, 0, bytes.length)
+    return new KeyValueView(bytes, 0, bytes.length)
   })
   let calls = 0
   let pairsRead = 0
@@ -32,7 +32,7 @@ export function listedKeys(names: readonly string[], { isFar = false } = {}): Li
     }
     return low
   }
-  const within = ({ key, range_end: end }: KeyRange): Pair[] =>
+  const within = ({ key, range_end: end }: KeyRange): KeyValueView[] =>
     pairs.slice(countBefore(key), end.equals(openEnd) ? undefined : countBefore(end))
   const firstKeys: Source['firstKeys'] = async (ranges, max) => {
     calls++

@@ -76,7 +76,8 @@ async function tsctl(words: readonly string[], txn: Txn = (...call) => real.kv.t
       manyRanges: real.manyRanges.bind(real),
       pastEvents: real.pastEvents.bind(real),
       kv: { txn, range: real.kv.range.bind(real.kv) },
-      ...{ lease: real.lease, auth: real.auth },
+      lease: real.lease,
+      auth: real.auth,
     }),
   })
   return { code, said: stdout.toString().trimEnd(), stderr }

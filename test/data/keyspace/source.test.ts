@@ -8,12 +8,12 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import type { Connection } from '../../../src/connection/connect.js'
 import { type KeyRange, openEnd, prefixRange } from '../../../src/connection/key-range.js'
 import { folderStore } from '../../../src/data/backup/store.js'
-import { type OpenParts, openSource } from '../../../src/data/keyspace/open.js'
-import type { Detail, Source } from '../../../src/data/keyspace/source.js'
-import { parseSource } from '../../../src/data/keyspace/source-word.js'
+import { type OpenSourceDeps, openSource } from '../../../src/data/keyspace/open-source.js'
+import type { ReadDetail, Source } from '../../../src/data/keyspace/source.js'
+import { parseSourceSpec } from '../../../src/data/keyspace/source-spec.js'
 import { systemClock as clock } from '../../../src/platform/clock.js'
 import { systemFiles as files } from '../../../src/platform/files.js'
-import type { Pair } from '../../../src/protocol/etcd/pair.js'
+import type { KeyValueView } from '../../../src/protocol/etcd/key-value-view.js'
 import { run } from '../../cli/framework/run.js'
 import { startEmbedded } from '../../support/embedded.js'
 import { noBucket } from '../../support/fake-bucket.js'
@@ -43,15 +43,22 @@ async function staged(server: { endpoint: string } & AsyncDisposable): Promise<S
 
 const everything: KeyRange = { key: openEnd, range_end: openEnd }
 
-async function listed(source: Source, range: KeyRange, detail?: Detail): Promise<Pair[]> {
-  const pairs: Pair[] = []
+async function listed(
+  source: Source,
+  range: KeyRange,
+  detail?: ReadDetail,
+): Promise<KeyValueView[]> {
+  const pairs: KeyValueView[] = []
   for await (const batch of source.pairs(range, detail && { detail })) pairs.push(...batch)
   return pairs
 }
 
-const known = ({ key, value, createRevision, modRevision, version }: Pair): Known => ({
-  ...{ key: key.toString('latin1'), value: value.toString('latin1') },
-  ...{ createRevision, modRevision, version },
+const known = ({ key, value, createRevision, modRevision, version }: KeyValueView): Known => ({
+  key: key.toString('latin1'),
+  value: value.toString('latin1'),
+  createRevision,
+  modRevision,
+  version,
 })
 
 async function told(source: Source, range: KeyRange): Promise<Told[]> {
@@ -84,17 +91,15 @@ function suite(kind: string, stage: () => Stage, { hasHistory }: Traits = whole)
   }
   const source = (at: string): Promise<Source> => {
     const { connection, words } = stage()
-    const parts: OpenParts = {
-      ...{
-        connect: async () => connection,
-        endpoints: async () => ['here'],
-        call: {},
-        clock,
-        files,
-        bucket: noBucket,
-      },
+    const parts: OpenSourceDeps = {
+      connect: async () => connection,
+      endpoints: async () => ['here'],
+      call: {},
+      clock,
+      files,
+      bucket: noBucket,
     }
-    return openSource(parseSource(`${words[kind]}${at}`), parts)
+    return openSource(parseSourceSpec(`${words[kind]}${at}`), parts)
   }
 
   test('says every key of the newest revision, in order, with all that is known of it', async () => {
@@ -130,15 +135,15 @@ function suite(kind: string, stage: () => Stage, { hasHistory }: Traits = whole)
   test('leaves out pairs that are not wanted', async () => {
     const { story } = stage()
     await using there = closed(await source(''))
-    const isWanted = ({ valueSize }: Pair): boolean => valueSize % 2 === 1
+    const isWanted = ({ valueSize }: KeyValueView): boolean => valueSize % 2 === 1
     const options = { detail: 'values', isWanted } as const
-    const found: Pair[] = []
+    const found: KeyValueView[] = []
     for await (const batch of there.source.pairs(everything, options)) found.push(...batch)
     const expected = stateAt(story.last).filter(({ value }) => value.length % 2 === 1)
     expect(found.map(known)).toEqual(expected)
     expect(found).not.toHaveLength(0)
     const passing: Known[] = []
-    const batches = there.source.passingPairs?.(everything, options) ?? [found]
+    const batches = there.source.transientPairs?.(everything, options) ?? [found]
     for await (const batch of batches) for (const pair of batch) passing.push(known(pair))
     expect(passing).toEqual(expected)
   })

@@ -3,11 +3,11 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { openEnd, prefixRange } from '../../../src/connection/key-range.js'
-import { clusterSource } from '../../../src/data/keyspace/cluster.js'
-import { differences } from '../../../src/data/keyspace/compare.js'
-import { touchedKeys } from '../../../src/data/keyspace/touched-keys.js'
+import { createClusterSource } from '../../../src/data/keyspace/cluster-source.js'
+import { compareSources } from '../../../src/data/keyspace/compare.js'
+import { findTouchedKeys } from '../../../src/data/keyspace/touched-keys.js'
 import { systemClock as clock } from '../../../src/platform/clock.js'
-import type { Pair } from '../../../src/protocol/etcd/pair.js'
+import type { KeyValueView } from '../../../src/protocol/etcd/key-value-view.js'
 import { run } from '../../cli/framework/run.js'
 import { startEmbedded } from '../../support/embedded.js'
 import { counting } from './counting.js'
@@ -80,7 +80,7 @@ test('what differs from the past is found among the keys that were touched', asy
   )
   const { connection, keysRead } = counting(real)
   const at = (revision: number) =>
-    clusterSource({ connection, clock, call: {} }, { name: 'c', revision })
+    createClusterSource({ connection, clock, call: {} }, { name: 'c', revision })
   const store = new Map<string, string>()
   const carryOut = async ([key, text]: readonly [string, string | undefined]): Promise<number> => {
     const [name, written] = [Buffer.from(key), Buffer.from(text ?? '')]
@@ -110,7 +110,7 @@ test('what differs from the past is found among the keys that were touched', asy
       const [was, is] = isBack ? [store, then] : [then, store]
       const [before, after] = isBack ? [at(newer), at(older)] : [at(older), at(newer)]
       const found: unknown[] = []
-      for await (const some of differences({ before, after }, asked)) {
+      for await (const some of compareSources({ before, after }, asked)) {
         found.push(...some.map((one) => [`${one.key}`, text(one.before), text(one.after)]))
       }
       const names = ['a', 'rest/', 'rest/7/7x', 'rest/7/8', 'z'].filter(
@@ -134,7 +134,7 @@ test('no server reads a long history for a few revisions of long ago', async () 
   const limits = { newest: 9000, changesMax: 10, bytesMax: 10 }
   const range = { key: openEnd, range_end: openEnd }
   const span = { first: 10, last: 12 }
-  expect(await touchedKeys(past, { ranges: [range], span, ...limits })).toBeUndefined()
+  expect(await findTouchedKeys(past, { ranges: [range], span, ...limits })).toBeUndefined()
 })
 
-const text = (pair: Pair | undefined): string | undefined => pair && String(pair.value)
+const text = (pair: KeyValueView | undefined): string | undefined => pair && String(pair.value)

@@ -1,6 +1,6 @@
 // Values as an API server encrypts them, read with its own configuration; and why not.
 import { expect, test } from 'vitest'
-import { decrypted, encryptionKeys } from '../../../src/data/kubernetes/encryption.js'
+import { decryptValue, parseEncryptionKeys } from '../../../src/data/kubernetes/encryption.js'
 import { openSecretbox } from '../../../src/data/kubernetes/secretbox.js'
 import { encryptedBy } from './encrypted.js'
 
@@ -30,15 +30,15 @@ const configuration = {
     { providers: [{ aesgcm: { keys: [{ name: 'new', secret: secret.toString('base64') }] } }] },
   ],
 }
-const keys = encryptionKeys(configuration)
+const keys = parseEncryptionKeys(configuration)
 
 const encrypted = (provider: 'aescbc' | 'aesgcm', name: string): Buffer =>
   encryptedBy({ provider, name, secret }, { key, plain })
 
 test('each provider is read, by the name of the key', () => {
-  expect(decrypted(encrypted('aescbc', 'old'), key, keys)).toEqual(plain)
-  expect(decrypted(encrypted('aesgcm', 'old'), key, keys)).toEqual(plain)
-  expect(decrypted(encrypted('aesgcm', 'new'), key, keys)).toEqual(plain)
+  expect(decryptValue(encrypted('aescbc', 'old'), key, keys)).toEqual(plain)
+  expect(decryptValue(encrypted('aesgcm', 'old'), key, keys)).toEqual(plain)
+  expect(decryptValue(encrypted('aesgcm', 'new'), key, keys)).toEqual(plain)
 })
 
 test('secretbox is that of NaCl', () => {
@@ -61,12 +61,14 @@ test.each([
   ['k8s:enc:aesgcm:v1:old:x', 'the one of that name in the configuration is another'],
   ['k8s:enc:secretbox:v1:old:x', 'is another'],
 ])('%s is not read, and it says why', (value, why) => {
-  expect(() => decrypted(Buffer.from(value), key, keys)).toThrow(why)
+  expect(() => decryptValue(Buffer.from(value), key, keys)).toThrow(why)
 })
 
 test('a configuration that is none is refused', () => {
-  expect(() => encryptionKeys({ kind: 'Pod' })).toThrow('it is no EncryptionConfiguration')
+  expect(() => parseEncryptionKeys({ kind: 'Pod' })).toThrow('it is no EncryptionConfiguration')
   const short = { name: 'a', secret: 'YQ==' }
   const resources = [{ providers: [{ aescbc: { keys: [short] } }] }]
-  expect(() => encryptionKeys({ resources })).toThrow('the secret of a is not base64 of 16, 24, 32')
+  expect(() => parseEncryptionKeys({ resources })).toThrow(
+    'the secret of a is not base64 of 16, 24, 32',
+  )
 })

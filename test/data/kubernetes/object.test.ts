@@ -4,9 +4,9 @@ import { readFileSync } from 'node:fs'
 import path from 'node:path'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { jsonOf } from '../../../src/data/kubernetes/json.js'
-import { isMembers, manifestOf } from '../../../src/data/kubernetes/manifest.js'
-import { isKubernetesObject, kubernetesObject } from '../../../src/data/kubernetes/object.js'
+import { parseExactJson } from '../../../src/data/kubernetes/json.js'
+import { isJsonObject, toManifest } from '../../../src/data/kubernetes/manifest.js'
+import { decodeKubernetesObject, isKubernetesObject } from '../../../src/data/kubernetes/object.js'
 
 interface Recorded {
   key: string
@@ -22,10 +22,10 @@ test('every kind that Kubernetes can store', () => {
   for (const line of lines) {
     const { key, value } = JSON.parse(line) as Recorded
     // Read exactly, so that a number that JSON.parse would round cannot pass for another.
-    const { object: expected } = jsonOf(line) as unknown as Recorded
+    const { object: expected } = parseExactJson(line) as unknown as Recorded
     const bytes = Buffer.from(value, 'base64')
     expect(isKubernetesObject(bytes), key).toBe(true)
-    const { object, hasUnknown } = kubernetesObject(bytes)
+    const { object, hasUnknown } = decodeKubernetesObject(bytes)
     expect([object, hasUnknown], key).toEqual([expected, false])
   }
 })
@@ -41,9 +41,11 @@ function lost(whole: unknown, part: unknown, at: string): string[] {
 
 test('a manifest loses nothing but what the server writes', () => {
   const found = lines.flatMap((line) => {
-    const { object } = kubernetesObject(Buffer.from((JSON.parse(line) as Recorded).value, 'base64'))
-    if (!isMembers(object)) throw new Error(line)
-    return lost(object, manifestOf(object), '')
+    const { object } = decodeKubernetesObject(
+      Buffer.from((JSON.parse(line) as Recorded).value, 'base64'),
+    )
+    if (!isJsonObject(object)) throw new Error(line)
+    return lost(object, toManifest(object), '')
   })
   const metadata = ['creationTimestamp', 'deletionGracePeriodSeconds']
     .concat('generation', 'managedFields', 'ownerReferences', 'resourceVersion', 'selfLink', 'uid')
@@ -65,10 +67,13 @@ const stored = (apiVersion: string, kind: string, raw: Buffer): Buffer =>
 
 test('a kind that the table lacks shows its metadata, and all else by number', () => {
   const raw = message([1, message([1, 'a'], [3, 'default'])], [7, 'new'], [9, Buffer.of(8, 1)])
-  expect(kubernetesObject(stored('v9', 'Gizmo', raw))).toEqual({
-    ...{ apiVersion: 'v9', kind: 'Gizmo', hasUnknown: true },
+  expect(decodeKubernetesObject(stored('v9', 'Gizmo', raw))).toEqual({
+    apiVersion: 'v9',
+    kind: 'Gizmo',
+    hasUnknown: true,
     object: {
-      ...{ apiVersion: 'v9', kind: 'Gizmo' },
+      apiVersion: 'v9',
+      kind: 'Gizmo',
       metadata: { name: 'a', namespace: 'default' },
       unknownFields: { 7: 'new', 9: { base64: 'CAE=' } },
     },
@@ -77,7 +82,7 @@ test('a kind that the table lacks shows its metadata, and all else by number', (
 
 test('a field that the table lacks is there by its number, so that a change shows', () => {
   const raw = message([1, message([1, 'a'], [15, 'x'])], [14, 'y'], [14, 'z'])
-  const { object, hasUnknown } = kubernetesObject(stored('v1', 'ConfigMap', raw))
+  const { object, hasUnknown } = decodeKubernetesObject(stored('v1', 'ConfigMap', raw))
   expect(hasUnknown).toBe(true)
   expect(object).toMatchObject({
     metadata: { name: 'a', unknownFields: { 15: 'x' } },
@@ -91,9 +96,11 @@ test('a custom resource in CBOR', () => {
   const hex =
     'd9d9f7a2446b696e644547697a6d6f4473706563a2416e860121f93e00f5f61b10000000000000004162d6420001'
   const object = { kind: 'Gizmo', spec: { b: 'AAE=', n: [1, -2, 1.5, true, null, 2n ** 60n] } }
-  expect(kubernetesObject(Buffer.from(hex, 'hex'))).toMatchObject({ kind: 'Gizmo', object })
+  expect(decodeKubernetesObject(Buffer.from(hex, 'hex'))).toMatchObject({ kind: 'Gizmo', object })
   for (let end = 3; end < hex.length / 2; end++) {
-    expect(() => kubernetesObject(Buffer.from(hex, 'hex').subarray(0, end))).toThrow(RangeError)
+    expect(() => decodeKubernetesObject(Buffer.from(hex, 'hex').subarray(0, end))).toThrow(
+      RangeError,
+    )
   }
 })
 
@@ -110,7 +117,7 @@ test('damaged bytes end in a RangeError or an object, and never hang', () => {
       const bytes = Buffer.from(value.subarray(0, 4 + (cut % value.length)))
       bytes[4 + (at % bytes.length)] = byte
       try {
-        kubernetesObject(bytes)
+        decodeKubernetesObject(bytes)
       } catch (error) {
         expect(error).toBeInstanceOf(RangeError)
       }

@@ -33,7 +33,8 @@ describeWithS3('a bucket', () => {
     ...more,
   })
   const keysOf = ({ accessKey: accessKeyId, secretKey: secretAccessKey }: S3Server['keys']) => ({
-    ...{ accessKeyId, secretAccessKey },
+    accessKeyId,
+    secretAccessKey,
   })
   const bucket = (more?: Partial<BucketSettings>): Bucket => openBucket('objects', settings(more))
 
@@ -90,7 +91,7 @@ describeWithS3('a bucket', () => {
     await bucket().write('left', Buffer.alloc(2 ** 23, 'old'))
     const below = bucket().upload('less/below')
     await below.append([Buffer.alloc(8_400_000)])
-    await bucket().abandonUploads('le')
+    await bucket().abortUploads('le')
     await expect(left.finish()).rejects.toThrow('could not be put together')
     await below.finish()
     const failing = bucket().upload('failing')
@@ -113,7 +114,7 @@ describeWithS3('a bucket', () => {
   test('lets one of many writers make an object, also if its answer is lost', async () => {
     for (const name of ['one/0', 'one/1', 'one/2']) {
       between.fault = losing('PUT', 5)
-      const write = () => bucket().write(name, Buffer.from('same'), { isNew: true })
+      const write = () => bucket().write(name, Buffer.from('same'), { ifAbsent: true })
       await write()
       for (let others = 0; others < 4; others++) {
         await expect(write()).rejects.toMatchObject({ code: 'EEXIST' })
@@ -130,13 +131,14 @@ describeWithS3('a bucket', () => {
     await expect(bucket().read('busy', 0, 1)).rejects.toMatchObject(error)
     between.fault = () => 507
     await expect(bucket().write('busy', Buffer.from('x'))).rejects.toMatchObject({
-      ...{ code: 'ENOSPC', message: 's3://objects is full' },
+      code: 'ENOSPC',
+      message: 's3://objects is full',
     })
     between.fault = undefined
   })
 
   test('lets a follower wait for a new session, where somebody renews it', async () => {
-    const upload = bucket({ areRenewed: true }).upload('session')
+    const upload = bucket({ hasRenewableCredentials: true }).upload('session')
     await upload.append([Buffer.alloc(2 ** 23)])
     between.fault = () => 400
     const ended = { code: 'ExpiredToken', message: expect.stringContaining('session') }
@@ -149,11 +151,11 @@ describeWithS3('a bucket', () => {
     // As MinIO says it.
     between.fault = () => 403
     const credentials = async () => ({ ...keysOf(server.keys), sessionToken: 'ended' })
-    const asked = bucket({ areRenewed: true, credentials }).list('')
+    const asked = bucket({ hasRenewableCredentials: true, credentials }).list('')
     await expect(asked).rejects.toMatchObject({ ...ended, isPassing: true })
     // It ends between a PUT whose answer is lost and the HEAD that asks whose object is there.
-    const writer = bucket({ areRenewed: true })
-    const write = () => writer.write('new', Buffer.from('x'), { isNew: true })
+    const writer = bucket({ hasRenewableCredentials: true })
+    const write = () => writer.write('new', Buffer.from('x'), { ifAbsent: true })
     const lost = losing('PUT', 1)
     between.fault = (request) => (request.method === 'PUT' ? lost?.(request) : 400) ?? 'none'
     await expect(write()).rejects.toMatchObject({ ...ended, isPassing: true })
@@ -172,12 +174,15 @@ describeWithS3('a bucket', () => {
     const { accessKey, secretKey } = server.readerKeys
     const writer = server.keys.accessKey
     const cases: [Promise<unknown>, RegExp][] = [
-      [openBucket('nowhere', settings()).list(''), /^there is no bucket s3:\/\/nowhere at 127/],
+      [openBucket('nowhere', settings()).list(''), /^bucket s3:\/\/nowhere not found at 127/],
       [write(asUser(accessKey, secretKey)), /^the access key reader may not .* s3:PutObject$/],
       [write(asUser('nobody', 'x')), /does not know the access key nobody/],
       [write(asUser(writer, 'x')), /^the secret of the access key writer is wrong/],
-      [write({ clock: { ...clock, wall: () => Date.now() - 3_600_000 } }), /^the clock of this/],
-      [write({ endpoint: 'http://127.0.0.1:9' }), /^127.0.0.1:9 does not serve s3:\/\/objects: /],
+      [write({ clock: { ...clock, wall: () => Date.now() - 3_600_000 } }), /^the local clock/],
+      [
+        write({ endpoint: 'http://127.0.0.1:9' }),
+        /^127.0.0.1:9 is unavailable for s3:\/\/objects: /,
+      ],
     ]
     await Promise.all(cases.map(([refused, message]) => expect(refused).rejects.toThrow(message)))
   })

@@ -1,7 +1,7 @@
 // settings.test.ts: a bucket is found where the variables and files of AWS's tools say.
 import { describe, expect, test } from 'vitest'
-import { addressOf } from '../../../src/data/s3/request.js'
-import { bucketSettings } from '../../../src/data/s3/settings.js'
+import { bucketBaseUrl } from '../../../src/data/s3/request.js'
+import { loadBucketSettings } from '../../../src/data/s3/settings.js'
 import { systemClock as clock } from '../../../src/platform/clock.js'
 import { systemRandom as random } from '../../../src/platform/random.js'
 
@@ -13,16 +13,21 @@ function settingsOf(env: Record<string, string>, texts: Record<string, string> =
     if (text === undefined) throw Object.assign(new Error(file), { code: 'ENOENT' })
     return Buffer.from(text)
   }
-  return bucketSettings({ env: { HOME: '/home/me', ...env }, files: { readFile }, clock, random })
+  return loadBucketSettings({
+    env: { HOME: '/home/me', ...env },
+    files: { readFile },
+    clock,
+    random,
+  })
 }
 
 test('an address has the bucket where the server looks for it', () => {
   const addresses = [
-    addressOf('b', { endpoint: undefined, region: 'eu-west-1' }),
-    addressOf('b.example.com', { endpoint: undefined, region: 'eu-west-1' }),
-    addressOf('b', { endpoint: undefined, region: 'cn-north-1' }),
-    addressOf('b', { endpoint: 'http://127.0.0.1:9000/', region: 'x' }),
-    addressOf('b', { endpoint: 'https://example.com/s3', region: 'x' }),
+    bucketBaseUrl('b', { endpoint: undefined, region: 'eu-west-1' }),
+    bucketBaseUrl('b.example.com', { endpoint: undefined, region: 'eu-west-1' }),
+    bucketBaseUrl('b', { endpoint: undefined, region: 'cn-north-1' }),
+    bucketBaseUrl('b', { endpoint: 'http://127.0.0.1:9000/', region: 'x' }),
+    bucketBaseUrl('b', { endpoint: 'https://example.com/s3', region: 'x' }),
   ]
   expect(addresses).toEqual([
     'https://b.s3.eu-west-1.amazonaws.com',

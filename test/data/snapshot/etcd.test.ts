@@ -65,7 +65,9 @@ describeWithEtcd('etcd and snapshots', () => {
     const told = JSON.parse(await etcd.etcdctl(['snapshot', 'status', snapshot, '-w', 'json']))
     const { hash, revision, totalSize } = await snapshotStatus(snapshot, parts)
     expect({ hash, revision, totalSize }).toEqual({
-      ...{ hash: told.hash, revision: told.revision, totalSize: told.totalSize },
+      hash: told.hash,
+      revision: told.revision,
+      totalSize: told.totalSize,
     })
     expect((await verifySnapshot(snapshot, parts)).findings).toEqual([])
     const offline = await snapshotHashKv(snapshot, parts)

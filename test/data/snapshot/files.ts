@@ -44,8 +44,11 @@ export function record(main: number, key: string, value?: string): Item {
     return { key: encodeRevision(main, 0, true), value: KeyValue.encode(kv).finish() }
   }
   const kv = KeyValue.create({
-    ...{ key: Buffer.from(key), value: Buffer.from(value), version: '1' },
-    ...{ create_revision: `${main}`, mod_revision: `${main}` },
+    key: Buffer.from(key),
+    value: Buffer.from(value),
+    version: '1',
+    create_revision: `${main}`,
+    mod_revision: `${main}`,
   })
   return { key: encodeRevision(main, 0), value: KeyValue.encode(kv).finish() }
 }

@@ -5,8 +5,8 @@ import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import type { Connection } from '../../../src/connection/connect.js'
 import { openEnd } from '../../../src/connection/key-range.js'
-import { clusterSource } from '../../../src/data/keyspace/cluster.js'
-import { fileSource } from '../../../src/data/keyspace/file.js'
+import { createClusterSource } from '../../../src/data/keyspace/cluster-source.js'
+import { openSnapshotSource } from '../../../src/data/keyspace/snapshot-source.js'
 import type { Source } from '../../../src/data/keyspace/source.js'
 import { systemClock as clock } from '../../../src/platform/clock.js'
 import { systemFiles as files } from '../../../src/platform/files.js'
@@ -52,8 +52,11 @@ const put = fc
     keeps: fc.constantFrom(0, 0, 0, 1, 2),
   })
   .map(({ value, keeps, ...one }) => ({
-    ...{ key: one.key, lease: keeps === 2 ? '0' : one.lease, ignore_lease: keeps === 2 },
-    ...{ value: Buffer.from(keeps === 1 ? '' : value), ignore_value: keeps === 1 },
+    key: one.key,
+    lease: keeps === 2 ? '0' : one.lease,
+    ignore_lease: keeps === 2,
+    value: Buffer.from(keeps === 1 ? '' : value),
+    ignore_value: keeps === 1,
   }))
 const deletion = fc.record({ key, range_end: end })
 const number = fc.constantFrom('0', '1', '2', '5')
@@ -76,7 +79,9 @@ const operation = fc.oneof(
 )
 const operations = fc.array(operation, { maxLength: 3 })
 const flat = fc.record({
-  ...{ compare: fc.array(compare, { maxLength: 2 }), success: operations, failure: operations },
+  compare: fc.array(compare, { maxLength: 2 }),
+  success: operations,
+  failure: operations,
 })
 const nested = fc
   .tuple(flat, flat)
@@ -110,7 +115,7 @@ const request: fc.Arbitrary<Request> = fc.oneof(
 async function copyOf(server: Embedded): Promise<Source> {
   const copy = path.join(server.dataDir, '../copy')
   await copyInUse(server.dataDir, copy)
-  return fileSource({ files }, { path: copy })
+  return openSnapshotSource({ files }, { path: copy })
 }
 
 test('a copy made while the member runs says the same as the member', async () => {
@@ -128,7 +133,7 @@ test('a copy made while the member runs says the same as the member', async () =
         await (await ask(before)).close()
         await server.restart() // what came before is in the database now
         const connection = await ask(after)
-        const live = clusterSource({ connection, clock, call: {} }, { name: 'live' })
+        const live = createClusterSource({ connection, clock, call: {} }, { name: 'live' })
         const file = await copyOf(server)
         expect(await told(file)).toEqual(await told(live))
         await file.close()
@@ -141,9 +146,9 @@ test('a copy made while the member runs says the same as the member', async () =
 
 test('a directory in use, and one that is none, are refused', async () => {
   await using server = await startEmbedded()
-  const reading = fileSource({ files }, { path: server.dataDir })
+  const reading = openSnapshotSource({ files }, { path: server.dataDir })
   await expect(reading).rejects.toThrow(/is in use by process \d+: stop it, or read from its end/)
-  const none = fileSource({ files }, { path: 'src' })
+  const none = openSnapshotSource({ files }, { path: 'src' })
   await expect(none).rejects.toThrow('src is not a data directory of etcd: it has no ' + '"member"')
 })
 

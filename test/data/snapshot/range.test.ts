@@ -2,7 +2,7 @@
 // for every interval, and damage is told.
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { snapshotRange, snapshotRangePieces } from '../../../src/data/snapshot/range.js'
+import { snapshotRange, snapshotRangeChunks } from '../../../src/data/snapshot/range.js'
 import { KeyValue } from '../../../src/protocol/etcd/gen/kv.js'
 import type { Item } from '../../../src/storage/bbolt/writer.js'
 import { encodeRevision, metaKey } from '../../../src/storage/schema.js'
@@ -31,7 +31,9 @@ function historyOf(changes: readonly Change[]): { records: Item[]; states: Pairs
       pairs.delete(key)
     } else {
       const kv = KeyValue.fromPartial({
-        ...{ key: Buffer.from(key), value: Buffer.from(`at ${main}`), mod_revision: `${main}` },
+        key: Buffer.from(key),
+        value: Buffer.from(`at ${main}`),
+        mod_revision: `${main}`,
         create_revision: before?.create_revision ?? `${main}`,
         version: `${Number(before?.version ?? '0') + 1}`,
       })
@@ -94,7 +96,7 @@ test('a large answer comes in small pieces', async () => {
   const files = inMemory(await snapshotOf(database(records)))
   const sizes: number[] = []
   const request = { key: Buffer.from('k'), range_end: Buffer.from('l') }
-  for await (const piece of snapshotRangePieces('s', request, { files })) sizes.push(piece.length)
+  for await (const piece of snapshotRangeChunks('s', request, { files })) sizes.push(piece.length)
   expect(sizes.reduce((sum, size) => sum + size)).toBeGreaterThan(15_000_000)
   expect(Math.max(...sizes)).toBeLessThan(2_500_000)
 })

@@ -20,8 +20,8 @@ import {
   metaKey,
 } from '../../../src/storage/schema.js'
 import { readNewestSnapFile } from '../../../src/storage/snap-file.js'
-import { walSnapshots } from '../../../src/storage/wal/reader.js'
-import { openWal } from '../../../src/storage/wal/writer.js'
+import { openWal } from '../../../src/storage/wal/open.js'
+import { readWalSnapshots } from '../../../src/storage/wal/reader.js'
 import {
   type Contents,
   numbered,
@@ -130,7 +130,7 @@ test('members restored from one file have one cluster and db, and their own logs
     const member = await restored(dataDir, { name, initialCluster, initialAdvertisePeerUrls })
     dbs.push(await readFile(`${dataDir}/member/snap/db`))
     const log = `${dataDir}/member/wal`
-    const [zero, snapshot] = await walSnapshots(log, parts)
+    const [zero, snapshot] = await readWalSnapshots(log, parts)
     expect(zero).toMatchObject({ index: 0, term: 0 })
     expect(snapshot).toMatchObject({ index: 3, term: 1 })
     // Without them etcd takes nobody for a voter.

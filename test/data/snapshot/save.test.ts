@@ -2,7 +2,7 @@
 import { mkdir, readdir, readFile, stat, writeFile } from 'node:fs/promises'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { RunningDigest } from '../../../src/data/snapshot/digest.js'
+import { StreamingDigest } from '../../../src/data/snapshot/digest.js'
 import {
   type SaveProgress,
   type SnapshotBlob,
@@ -79,7 +79,7 @@ test('blobs of any size make the same file', async () => {
   const sizes = fc.array(fc.integer({ min: 1, max: 5000 }), { minLength: 1, maxLength: 50 })
   fc.assert(
     fc.property(sizes, (cuts) => {
-      const digest = new RunningDigest()
+      const digest = new StreamingDigest()
       const bytes = withDigest(Buffer.alloc(10_240, 'z'))
       let at = 0
       for (let turn = 0; at < bytes.length; turn++) {

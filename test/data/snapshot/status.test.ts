@@ -17,8 +17,11 @@ const files = systemFiles
 test('status of a file that etcd made is what etcdctl says, with live keys counted', async () => {
   const { status, kvs } = await recorded()
   expect(await snapshotStatus(recordedFile, { files })).toEqual({
-    ...{ hash: status.hash, revision: status.revision, totalSize: status.totalSize },
-    ...{ totalKey: kvs.length, version: '' },
+    hash: status.hash,
+    revision: status.revision,
+    totalSize: status.totalSize,
+    totalKey: kvs.length,
+    version: '',
   })
 })
 
@@ -38,7 +41,11 @@ test('an empty database has revision 0 and no key', async () => {
   const bytes = await snapshotOf(database([]))
   const names = crc32c(Buffer.from(bucketNames.join('')))
   expect(await snapshotStatus('s', { files: inMemory(bytes) })).toEqual({
-    ...{ hash: names, revision: 0, totalKey: 0, totalSize: 12288, version: '' },
+    hash: names,
+    revision: 0,
+    totalKey: 0,
+    totalSize: 12288,
+    version: '',
   })
 })
 
@@ -95,7 +102,9 @@ test('HashKV of a file that etcd made is what its server says, at each revision'
     hashRevision: revision,
   })
   expect(await snapshotHashKv(recordedFile, { files, revision: 90 })).toEqual({
-    ...{ hash: hashKvAt90.hash, hashRevision: 90, compactRevision: 80 },
+    hash: hashKvAt90.hash,
+    hashRevision: 90,
+    compactRevision: 80,
   })
 })
 
@@ -135,7 +144,9 @@ function isItem(item: Item | undefined): item is Item {
 
 test('nothing is found wrong with a file that etcd made', async () => {
   expect(await verifySnapshot(recordedFile, { files })).toEqual({
-    ...{ digest: 'valid', findings: [], findingCount: 0 },
+    digest: 'valid',
+    findings: [],
+    findingCount: 0,
   })
 })
 

@@ -1,7 +1,7 @@
 // exact-json.test.ts: strings as Go's JSON encoder writes them.
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { jsonString } from '../../../src/protocol/etcd/exact-json.js'
+import { encodeJsonString } from '../../../src/protocol/etcd/exact-json.js'
 
 test.each([
   ['', '""'],
@@ -14,7 +14,7 @@ test.each([
   ['é日本😀\ufffd', '"é日本😀\ufffd"'],
   ['a\ud800b\udc00', '"a\\ufffdb\\ufffd"'],
 ])('%j is written as %s', (text, expected) => {
-  expect(jsonString(text)).toBe(expected)
+  expect(encodeJsonString(text)).toBe(expected)
 })
 
 const codePoint = fc.integer({ min: 0, max: 0x10ffff }).filter((c) => c < 0xd800 || c > 0xdfff)
@@ -23,8 +23,8 @@ const text = fc.array(codePoint).map((codes) => String.fromCodePoint(...codes))
 test('what is written parses back to the text', () => {
   fc.assert(
     fc.property(fc.string(), text, (one, two) => {
-      expect(JSON.parse(jsonString(one))).toBe(one)
-      expect(JSON.parse(jsonString(two))).toBe(two)
+      expect(JSON.parse(encodeJsonString(one))).toBe(one)
+      expect(JSON.parse(encodeJsonString(two))).toBe(two)
     }),
   )
 })

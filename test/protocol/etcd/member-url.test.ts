@@ -1,7 +1,7 @@
 // Every URL that we send or store must be one that Go parses: compared with Go's own verdicts.
 import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
-import { MemberUrlError, memberUrl } from '../../../src/protocol/etcd/member-url.js'
+import { MemberUrlError, parseMemberUrl } from '../../../src/protocol/etcd/member-url.js'
 
 type Verdict = [text: string, written: string, problem?: string]
 
@@ -20,7 +20,7 @@ const etcdTexts: Readonly<Record<string, string>> = {
 
 function outcome(text: string): string {
   try {
-    return memberUrl(text).text
+    return parseMemberUrl(text).text
   } catch (error) {
     if (!(error instanceof MemberUrlError)) throw error
     return error.message
@@ -49,5 +49,5 @@ test.each([
   ['http://:2380', '', '2380'],
   ['unix:///run/etcd.sock', '', ''],
 ])('%s has the host "%s" and the port "%s"', (text, host, port) => {
-  expect(memberUrl(text)).toMatchObject({ text, host, port })
+  expect(parseMemberUrl(text)).toMatchObject({ text, host, port })
 })

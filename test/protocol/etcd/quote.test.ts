@@ -1,7 +1,7 @@
 // quote.test.ts: bytes as Go's %q writes them.
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { isPrintable, quoted, quotedList } from '../../../src/protocol/etcd/quote.js'
+import { isPrintable, quoteGoString, quoteGoStringList } from '../../../src/protocol/etcd/quote.js'
 
 /** Bytes in hexadecimal, or text. */
 const cases: readonly (readonly [input: string | Buffer, expected: string])[] = [
@@ -35,12 +35,12 @@ const cases: readonly (readonly [input: string | Buffer, expected: string])[] = 
 ]
 
 test.each(cases)('%j is quoted as %s', (input, expected) => {
-  expect(quoted(input)).toBe(expected)
+  expect(quoteGoString(input)).toBe(expected)
 })
 
 test('a list has its texts between brackets', () => {
-  expect(quotedList([])).toBe('[]')
-  expect(quotedList(['a', 'b c'])).toBe('["a" "b c"]')
+  expect(quoteGoStringList([])).toBe('[]')
+  expect(quoteGoStringList(['a', 'b c'])).toBe('["a" "b c"]')
 })
 
 test('validity is that of a strict UTF-8 decoder, byte by byte', () => {
@@ -61,7 +61,7 @@ test('validity is that of a strict UTF-8 decoder, byte by byte', () => {
   )
   fc.assert(
     fc.property(bytes, (input) => {
-      const withoutEscapedBackslash = quoted(input).replaceAll('\\\\', '')
+      const withoutEscapedBackslash = quoteGoString(input).replaceAll('\\\\', '')
       const hasByteEscape = /\\x[89a-f]/.test(withoutEscapedBackslash)
       expect(hasByteEscape).toBe(!isValid(input))
     }),
@@ -73,7 +73,7 @@ test('quoted text is printable itself, and only printable text stays as it is', 
   const bytes = fc.uint8Array({ maxLength: 12 }).map((input) => Buffer.from(input))
   fc.assert(
     fc.property(bytes, (input) => {
-      const text = quoted(input)
+      const text = quoteGoString(input)
       expect(isPrintable(Buffer.from(text))).toBe(true)
       const staysAsItIs = text === `"${input.toString()}"`
       expect(staysAsItIs).toBe(isPrintable(input) && !/["\\]/.test(input.toString()))

@@ -1,9 +1,9 @@
 // Numbers of the wire: their bytes, their sizes, and where one ends.
 import { expect, test } from 'vitest'
 import {
+  encodeVarint64,
   readVarint,
   readVarint64,
-  varint64,
   varintEnd,
   varintSize,
   varintSize64,
@@ -39,7 +39,7 @@ test.each([
   [-(2n ** 63n), '80808080808080808001'],
   [2n ** 63n - 1n, 'ffffffffffffffff7f'],
 ])('%i takes 64 bits and keeps its sign', (value, hex) => {
-  const bytes = varint64(value)
+  const bytes = encodeVarint64(value)
   expect(bytes.toString('hex')).toBe(hex)
   expect(varintSize64(value)).toBe(bytes.length)
   expect(readVarint64(bytes, 0, bytes.length)).toBe(value)

@@ -1,7 +1,7 @@
 // Both of our own ends against each other: the kinds of calls, how they end, what limits them.
 import { describe, expect, test } from 'vitest'
 import { systemClock } from '../../../src/platform/clock.js'
-import { frames } from '../../../src/protocol/grpc/frame.js'
+import { frameMessages } from '../../../src/protocol/grpc/message-framing.js'
 import type { ServerCall, ServerStream } from '../../../src/protocol/grpc/server/server.js'
 import { RpcError, Status } from '../../../src/protocol/grpc/status.js'
 import { chat, collect, deadPort, echo, failure, gate, open, serve } from './ends.js'
@@ -272,7 +272,7 @@ describe('back-pressure', () => {
     const handle = async (stream: ServerStream) => {
       for (; written < total; written++) {
         message.fill(written)
-        const bytes = frames([message, Buffer.from(`${written}`)])
+        const bytes = frameMessages([message, Buffer.from(`${written}`)])
         const room = stream.writeFramed?.({ bytes, count: 2 })
         bytes.fill(255)
         if (room === undefined) continue
@@ -280,7 +280,7 @@ describe('back-pressure', () => {
         if (first === 'later' && written > 50) stalled.open()
         await room
       }
-      expect(stream.writeFramed?.({ bytes: frames([hello]), count: 1 })).toBeUndefined()
+      expect(stream.writeFramed?.({ bytes: frameMessages([hello]), count: 1 })).toBeUndefined()
     }
     const { address } = await serve({ '/t.S/Flood': { kind: 'stream', handle } })
     const answers = open(address).stream('/t.S/Flood')[Symbol.asyncIterator]()

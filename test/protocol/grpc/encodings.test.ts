@@ -6,11 +6,11 @@ import { backoffMs } from '../../../src/protocol/grpc/client/backoff.js'
 import {
   encodeTimeout,
   parseTimeout,
-  percentDecoded,
-  percentEncoded,
+  percentDecode,
+  percentEncode,
 } from '../../../src/protocol/grpc/header-fields.js'
-import { protocolOf } from '../../../src/protocol/grpc/server/listener.js'
-import { RpcError, Status, statusName, statusOfHttp } from '../../../src/protocol/grpc/status.js'
+import { detectProtocol } from '../../../src/protocol/grpc/server/listener.js'
+import { RpcError, Status, statusFromHttp, statusName } from '../../../src/protocol/grpc/status.js'
 
 test('a timeout is written in the finest unit that fits eight digits, rounded up', () => {
   const cases: [number, string][] = [
@@ -47,22 +47,22 @@ test('every unit of a timeout is read, and nothing else', () => {
 })
 
 test('a status message survives the header, whatever is in it', () => {
-  expect(percentEncoded('etcdserver: key not found')).toBe('etcdserver: key not found')
-  expect(percentEncoded('100 % größer\n')).toBe('100 %25 gr%C3%B6%C3%9Fer%0A')
+  expect(percentEncode('etcdserver: key not found')).toBe('etcdserver: key not found')
+  expect(percentEncode('100 % größer\n')).toBe('100 %25 gr%C3%B6%C3%9Fer%0A')
   fc.assert(
     fc.property(fc.string({ unit: 'grapheme' }), (text) => {
-      const encoded = percentEncoded(text)
+      const encoded = percentEncode(text)
       expect(encoded).toMatch(/^[ -~]*$/)
-      expect(percentDecoded(encoded)).toBe(text)
+      expect(percentDecode(encoded)).toBe(text)
     }),
   )
 })
 
 test('an escape that is none is left as it is', () => {
   for (const text of ['%', '%4', 'a%zz', '100% of it', '%%']) {
-    expect(percentDecoded(text)).toBe(text)
+    expect(percentDecode(text)).toBe(text)
   }
-  expect(percentDecoded('%41%4')).toBe('A%4')
+  expect(percentDecode('%41%4')).toBe('A%4')
 })
 
 test('three bytes tell the protocol', () => {
@@ -80,7 +80,7 @@ test('three bytes tell the protocol', () => {
   ]
   for (const [bytes, protocol] of cases) {
     const first = typeof bytes === 'string' ? Buffer.from(bytes) : Buffer.from(bytes)
-    expect(protocolOf(first), String(bytes)).toBe(protocol)
+    expect(detectProtocol(first), String(bytes)).toBe(protocol)
   }
 })
 
@@ -103,5 +103,5 @@ test('an error names its code as Go does', () => {
 
 test('an HTTP status stands for the gRPC status of the specification', () => {
   const cases = { 400: 13, 401: 16, 403: 7, 404: 12, 429: 14, 502: 14, 503: 14, 504: 14, 500: 2 }
-  for (const [http, code] of Object.entries(cases)) expect(statusOfHttp(Number(http))).toBe(code)
+  for (const [http, code] of Object.entries(cases)) expect(statusFromHttp(Number(http))).toBe(code)
 })

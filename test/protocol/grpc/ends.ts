@@ -8,7 +8,7 @@ import { afterEach } from 'vitest'
 import { systemClock } from '../../../src/platform/clock.js'
 import { silentLog } from '../../../src/platform/log.js'
 import type { ChannelOptions, DialingChannel } from '../../../src/protocol/grpc/client/channel.js'
-import type { ListenAt } from '../../../src/protocol/grpc/server/listener.js'
+import type { ListenTarget } from '../../../src/protocol/grpc/server/listener.js'
 import {
   type GrpcServerOptions,
   type Handler,
@@ -53,7 +53,7 @@ export const keepalive = {
 
 export async function serve(
   handlers: Record<string, Handler>,
-  options: Partial<GrpcServerOptions> & { at?: ListenAt } = {},
+  options: Partial<GrpcServerOptions> & { at?: ListenTarget } = {},
 ) {
   const { at = { host: '127.0.0.1', port: 0 }, ...rest } = options
   const server = newGrpcServer({

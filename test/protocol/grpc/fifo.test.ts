@@ -4,7 +4,7 @@ import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 import { expect, test } from 'vitest'
 import { Fifo } from '../../../src/protocol/grpc/fifo.js'
-import { HeldBytes } from '../../../src/protocol/grpc/h2/stream.js'
+import { CoalescingBuffer } from '../../../src/protocol/grpc/h2/stream.js'
 import { MessageQueue } from '../../../src/protocol/grpc/message-queue.js'
 
 setFlagsFromString('--expose-gc')
@@ -40,11 +40,11 @@ const places: Record<string, () => Place> = {
     return { push: (item) => row.push(item), take: () => row.shift() }
   },
   'the messages of a stream': () => {
-    const queue = new MessageQueue({ pause() {}, resume() {}, leave() {} })
+    const queue = new MessageQueue({ pause() {}, resume() {}, onReturn() {} })
     return { push: (item) => queue.push(item), take: () => queue.next() }
   },
   'the answer of a stream that is paused now and then': () => {
-    const held = new HeldBytes()
+    const held = new CoalescingBuffer()
     return { push: (item) => held.push(item), take: () => held.shift() }
   },
 }

@@ -4,14 +4,17 @@ import http2 from 'node:http2'
 import zlib from 'node:zlib'
 import * as grpc from '@grpc/grpc-js'
 import { expect, test } from 'vitest'
-import { messageHeadBytes, writeMessageHead } from '../../../src/protocol/grpc/frame.js'
+import {
+  messagePrefixBytes,
+  writeMessagePrefix,
+} from '../../../src/protocol/grpc/message-framing.js'
 import { chat, collect, echo, gate, onTestEnd, serve } from './ends.js'
 
 const maxBytes = 100_000
 
 function framed(message: Buffer, flag: 0 | 1): Buffer {
-  const head = Buffer.alloc(messageHeadBytes)
-  writeMessageHead(head, 0, message.length)
+  const head = Buffer.alloc(messagePrefixBytes)
+  writeMessagePrefix(head, 0, message.length)
   head[0] = flag
   return Buffer.concat([head, message])
 }
@@ -38,8 +41,8 @@ async function ask(port: number, path: string, body: Buffer, head: http2.Outgoin
   const bytes = Buffer.concat(pieces)
   const messages: string[] = []
   for (let at = 0; at < bytes.length; ) {
-    const end = at + messageHeadBytes + bytes.readUInt32BE(at + 1)
-    const message = bytes.subarray(at + messageHeadBytes, end)
+    const end = at + messagePrefixBytes + bytes.readUInt32BE(at + 1)
+    const message = bytes.subarray(at + messagePrefixBytes, end)
     messages.push(String(bytes[at] === 1 ? zlib.gunzipSync(message) : message))
     at = end
   }

@@ -4,7 +4,7 @@ import http2, {
   type ServerHttp2Session,
   type ServerHttp2Stream,
 } from 'node:http2'
-import { frame } from '../../../src/protocol/grpc/frame.js'
+import { frameMessage } from '../../../src/protocol/grpc/message-framing.js'
 import { onTestEnd, portOf } from './ends.js'
 
 export interface BareServer {
@@ -38,5 +38,5 @@ export async function bareServer(
 export function answer(stream: ServerHttp2Stream, text: string): void {
   stream.respond({ ':status': 200, 'content-type': 'application/grpc' }, { waitForTrailers: true })
   stream.on('wantTrailers', () => stream.sendTrailers({ 'grpc-status': '0' }))
-  stream.end(frame(Buffer.from(text)))
+  stream.end(frameMessage(Buffer.from(text)))
 }

@@ -135,7 +135,7 @@ describe('the client', () => {
     const onDead = () => {
       isDead = true
     }
-    const keepAlive = new KeepAlive({ ...options, ping() {}, isWanted: () => true, onDead })
+    const keepAlive = new KeepAlive({ ...options, ping() {}, isInUse: () => true, onDead })
     keepAlive.wake()
     clock.advance(10_000)
     clock.advance(3000) // called late, before the socket is read

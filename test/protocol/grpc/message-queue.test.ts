@@ -8,7 +8,7 @@ function newQueue() {
   const queue = new MessageQueue({
     pause: () => events.push('pause'),
     resume: () => events.push('resume'),
-    leave: () => events.push('leave'),
+    onReturn: () => events.push('leave'),
   })
   return { queue, events }
 }

@@ -12,7 +12,7 @@ async function greedy(callCount: number) {
   const large: Handler = {
     kind: 'unary',
     handle: async (_request, call) => {
-      await call.roomFor?.(answerBytes)
+      await call.reserveResponse?.(answerBytes)
       made++
       return Buffer.alloc(answerBytes)
     },

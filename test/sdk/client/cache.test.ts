@@ -11,7 +11,9 @@ import { onBothServers } from './on-both-servers.js'
 onBothServers((on) => {
   test('it equals the store after many changes, cuts, compactions and a restore', async () => {
     const proof = await proveCache({
-      ...{ start: on.start, changeCount: 20_000, random: seededRandom(1) },
+      start: on.start,
+      changeCount: 20_000,
+      random: seededRandom(1),
     })
     expect(proof).toMatchObject({ restores: 1, wrongKeys: 0, gaps: 0 })
   })

@@ -11,7 +11,9 @@ const keys = fc
   .map(([start, number]) => `${start}${number}`)
 const texts = fc.constantFrom('', 'v', 'é'.repeat(20), 'v'.repeat(200), 'w'.repeat(9000))
 const changes = fc.array(fc.tuple(keys, fc.option(texts, { freq: 3, nil: undefined })), {
-  ...{ minLength: 2000, maxLength: 2000, size: 'max' },
+  minLength: 2000,
+  maxLength: 2000,
+  size: 'max',
 })
 
 const byBytes = (a: string, b: string): number => Buffer.compare(Buffer.from(a), Buffer.from(b))
@@ -57,7 +59,7 @@ test.each(['texts', 'objects'])('%s: it has what a Map has, in the order of the 
     expect(given).toEqual([...new Set(given)].sort(byBytes))
     compare()
     const newer = [...map.values()].filter(({ revision }) => revision > 1000)
-    expect(packed.newerThan(1000)).toBe(newer.length)
+    expect(packed.countNewerThan(1000)).toBe(newer.length)
   })
   fc.assert(property, { numRuns: 10 })
 })

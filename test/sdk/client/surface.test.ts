@@ -45,8 +45,8 @@ test.each([
 })
 
 test('an error that a program does not catch is told with a short line of source', async () => {
-  const { doors } = await import(path.join(root, 'packaging/entry-points.mjs'))
-  for (const [name, { importOnly }] of Object.entries<{ importOnly?: boolean }>(doors)) {
+  const { entryPoints } = await import(path.join(root, 'packaging/entry-points.mjs'))
+  for (const [name, { importOnly }] of Object.entries<{ importOnly?: boolean }>(entryPoints)) {
     for (const extension of importOnly ? ['js'] : ['js', 'cjs']) {
       const lines = readFileSync(path.join(root, `dist/${name}.${extension}`), 'utf8').split('\n')
       expect(Math.max(...lines.map(({ length }) => length)), name).toBeLessThan(2000)

@@ -9,8 +9,8 @@ import type { Etcd3 } from 'etcd3'
 import { describe, expect, test, vi } from 'vitest'
 import { openPort } from '../../../src/protocol/grpc/server/listener.js'
 import { type ClusterMember, type RunningCluster, startCluster } from '../../../src/sdk/index.js'
-import { startClusterOn } from '../../../src/sdk/test-server/cluster.js'
-import { freePorts, isPortTaken } from '../../../src/sdk/test-server/ports.js'
+import { startClusterWithPorts } from '../../../src/sdk/test-server/cluster.js'
+import { findFreePorts, isPortTaken } from '../../../src/sdk/test-server/ports.js'
 import type { Server } from '../../../src/server/server.js'
 import { connected, failure } from '../../connection/connecting.js'
 import { eventually } from '../../support/cluster.js'
@@ -100,10 +100,10 @@ describe('a cluster of three', () => {
     const leader = await cluster.leader()
     const [to, third] = others(cluster, leader)
     const { service } = (leader as ClusterMember & { server: Server }).server
-    const { handOver } = service
-    service.handOver = async () => {
-      service.handOver = handOver
-      await handOver(third.id ?? 0n)
+    const { transferLeadership } = service
+    service.transferLeadership = async () => {
+      service.transferLeadership = transferLeadership
+      await transferLeadership(third.id ?? 0n)
     }
     await cluster.moveLeader(to)
     expect(await cluster.leader()).toBe(to)
@@ -178,9 +178,9 @@ describe('ports', () => {
   }
 
   test('are below those of clients, all different, and nobody else’s', async () => {
-    const [last = 0] = await freePorts(1)
+    const [last = 0] = await findFreePorts(1)
     await whileTaken(last + 1, async () => {
-      const ports = await freePorts(20)
+      const ports = await findFreePorts(20)
       expect(ports).not.toContain(last + 1)
       expect(new Set([last, ...ports]).size).toBe(21)
       expect(ports.filter((port) => port < 20_000 || port >= 32_768)).toEqual([])
@@ -193,11 +193,11 @@ describe('ports', () => {
   ])('for %s that are taken before a member listens are given up', async (_whose, at) => {
     const dir = await mkdtemp(path.join(tmpdir(), 'library-cluster-'))
     try {
-      const offers = [await freePorts(6), await freePorts(6)]
+      const offers = [await findFreePorts(6), await findFreePorts(6)]
       const [taken = []] = offers
       await whileTaken(taken[at] ?? 0, async () => {
         const portsOf = async () => offers.shift() ?? []
-        await using cluster = await startClusterOn(portsOf, { dir })
+        await using cluster = await startClusterWithPorts(portsOf, { dir })
         const leader = await cluster.leader()
         await put(leader, 'v')
         expect(await get(leader)).toBe('v')
@@ -211,9 +211,9 @@ describe('ports', () => {
   test('that are always taken are an error, and no data are left', async () => {
     const dir = await mkdtemp(path.join(tmpdir(), 'library-cluster-'))
     try {
-      const ports = await freePorts(6)
+      const ports = await findFreePorts(6)
       await whileTaken(ports[0] ?? 0, async () => {
-        const error = await failure(startClusterOn(async () => ports, { dir }))
+        const error = await failure(startClusterWithPorts(async () => ports, { dir }))
         expect(isPortTaken(error)).toBe(true)
         expect(await readdir(dir)).toEqual([])
       })

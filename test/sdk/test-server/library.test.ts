@@ -8,8 +8,8 @@ import { promisify } from 'node:util'
 import type { Etcd3 } from 'etcd3'
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import { PutRequest, RangeRequest, RangeResponse } from '../../../src/protocol/etcd/gen/rpc.js'
-import { unstopped } from '../../../src/sdk/test-server/ending.js'
 import { type RunningServer, startServer } from '../../../src/sdk/test-server/library.js'
+import { unstoppedServerWarnings } from '../../../src/sdk/test-server/shutdown.js'
 import { openPlainChannel } from '../../support/open-plain-channel.js'
 
 let server: RunningServer
@@ -257,12 +257,16 @@ describe('faults', () => {
 describe('a program that forgets stop()', () => {
   test('is told which test it was', async () => {
     const forgotten = await startServer()
-    const lines = unstopped().filter((line) => line.includes(`port ${forgotten.port} `))
+    const lines = unstoppedServerWarnings().filter((line) =>
+      line.includes(`port ${forgotten.port} `),
+    )
     expect(lines).toHaveLength(1)
     expect(lines[0]).toContain('is told which test it was')
     expect(lines[0]).toContain('library.test.ts')
     await forgotten.stop()
-    expect(unstopped().some((line) => line.includes(`port ${forgotten.port} `))).toBe(false)
+    expect(unstoppedServerWarnings().some((line) => line.includes(`port ${forgotten.port} `))).toBe(
+      false,
+    )
   })
 
   test('ends all the same, and says so when it ends', async () => {

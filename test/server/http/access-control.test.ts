@@ -2,7 +2,7 @@
 // each started with the same flags, whose answers must be equal in status, headers and body.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { serverConfig } from '../../../src/server/config.js'
-import { admission, hostname } from '../../../src/server/http/access-control.js'
+import { checkAccess, stripPort } from '../../../src/server/http/access-control.js'
 import { type Embedded, startEmbedded } from '../../support/embedded.js'
 import { describeWithEtcd, type RealEtcd, startRealEtcd } from '../../support/real-etcd.js'
 import { type Answer, answerTo } from './raw-answer.js'
@@ -21,7 +21,7 @@ test.each([
   ['a]b:1', 'a]b:1'],
   ['', ''],
 ])('the host of %j is %j', (host, name) => {
-  expect(hostname(host)).toBe(name)
+  expect(stripPort(host)).toBe(name)
 })
 
 describe('admission', () => {
@@ -29,18 +29,18 @@ describe('admission', () => {
   const visit = { host: 'other:1', origin: '', isTls: true, commonName: '', isGateway: true }
 
   test('over TLS is for every name', () => {
-    expect(admission(rules, visit).refusal).toBeUndefined()
-    expect(admission(rules, { ...visit, isTls: false }).refusal?.status).toBe(421)
+    expect(checkAccess(rules, visit).rejection).toBeUndefined()
+    expect(checkAccess(rules, { ...visit, isTls: false }).rejection?.status).toBe(421)
   })
 
   test('is not for a certificate with a name where users are, at the gateway', () => {
     const named = { ...visit, commonName: 'alice' }
-    expect(admission(rules, named).refusal).toMatchObject({
+    expect(checkAccess(rules, named).rejection).toMatchObject({
       status: 400,
       body: 'CommonName of client sending a request against gateway will be ignored and not used as expected\n',
     })
-    expect(admission(rules, { ...named, isGateway: false }).refusal).toBeUndefined()
-    expect(admission({ ...rules, isCommonNameUser: false }, named).refusal).toBeUndefined()
+    expect(checkAccess(rules, { ...named, isGateway: false }).rejection).toBeUndefined()
+    expect(checkAccess({ ...rules, isCommonNameUser: false }, named).rejection).toBeUndefined()
   })
 })
 

@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { memberHex } from '../../../src/storage/schema.js'
+import { formatMemberHex } from '../../../src/storage/schema.js'
 import { type Embedded, startEmbedded } from '../../support/embedded.js'
 import {
   describeWithEtcd,
@@ -161,8 +161,8 @@ describeWithEtcd('metrics next to those of etcd', () => {
   })
 
   test('what passes between the members is counted at both ends', async () => {
-    const own = memberHex(ours.server.memberId)
-    const other = memberHex(BigInt(await idOf(etcd.endpoint)))
+    const own = formatMemberHex(ours.server.memberId)
+    const other = formatMemberHex(BigInt(await idOf(etcd.endpoint)))
     // Neither end sees what is on its way; both have sent a hundred messages and more.
     for (const [text, peer] of [
       [ourText, other],

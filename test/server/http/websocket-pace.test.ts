@@ -5,7 +5,11 @@ import { once } from 'node:events'
 import type { IncomingMessage } from 'node:http'
 import { Duplex } from 'node:stream'
 import { expect, test } from 'vitest'
-import { accept, refusalOf, refuse } from '../../../src/server/http/websocket.js'
+import {
+  acceptHandshake,
+  handshakeRejection,
+  rejectHandshake,
+} from '../../../src/server/http/websocket.js'
 import { newManualClock } from '../../support/manual-clock.js'
 import { clientFrame } from './websocket-client.js'
 
@@ -34,7 +38,7 @@ async function stuck() {
   const clock = newManualClock()
   const options = { clock, messageBytesMax: 1_000_000, protocol: undefined, onFailure: () => {} }
   const request = { method: 'GET', headers } as unknown as IncomingMessage
-  const connection = await accept(request, socket, Buffer.alloc(0), options)
+  const connection = await acceptHandshake(request, socket, Buffer.alloc(0), options)
   return { socket, connection, clock, release: () => release() }
 }
 
@@ -85,7 +89,7 @@ test('a client that does not answer the goodbye is left after a while', async ()
   expect(socket.destroyed).toBe(true)
 })
 
-const refused = refusalOf({ method: 'POST', headers: {} }, {}) ?? ''
+const refused = handshakeRejection({ method: 'POST', headers: {} }, {}) ?? ''
 
 test('a client that is refused and does not go is left after a while', async () => {
   const clock = newManualClock()
@@ -97,7 +101,7 @@ test('a client that is refused and does not go is left after a while', async () 
       done()
     },
   })
-  refuse(socket, refused, { clock, onFailure: () => {} })
+  rejectHandshake(socket, refused, { clock, onFailure: () => {} })
   await once(socket, 'finish')
   expect(written.join('')).toMatch(/^HTTP\/1.1 405 Method Not Allowed\r\n/)
   clock.advance(4_999)
@@ -113,7 +117,7 @@ test('a client that is gone when it is refused does nobody harm', async () => {
     write: (_piece, _encoding, done) => done(new Error('write ECONNRESET')),
   })
   const clock = newManualClock()
-  refuse(socket, refused, { clock, onFailure: ({ message }) => failures.push(message) })
+  rejectHandshake(socket, refused, { clock, onFailure: ({ message }) => failures.push(message) })
   await new Promise((resolve) => socket.once('close', resolve))
   expect(failures).toEqual(['write ECONNRESET'])
   expect(clock.pending()).toEqual([])

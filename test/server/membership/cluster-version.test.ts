@@ -3,8 +3,8 @@ import { expect, test } from 'vitest'
 import { systemClock } from '../../../src/platform/clock.js'
 import { silentLog } from '../../../src/platform/log.js'
 import {
-  nextVersion,
-  oneMinorDown,
+  nextClusterVersion,
+  previousMinorVersion,
   VersionMonitor,
 } from '../../../src/server/membership/cluster-version.js'
 
@@ -31,11 +31,13 @@ test.each([
   ['3.6.0', '3.7.0', cancelled, '3.7.0'],
   ['3.6.0', '3.6.0', cancelled, undefined],
 ])('agreed on %s, all speak %s, downgrade %j: %s', (agreed, smallest, downgrade, next) => {
-  expect(nextVersion({ agreed, smallest, downgrade })).toBe(next)
+  expect(
+    nextClusterVersion({ agreedVersion: agreed, lowestMemberVersion: smallest, downgrade }),
+  ).toBe(next)
 })
 
 test('one minor version down', () => {
-  expect(['3.7.1', '3.6', '3.10.0'].map(oneMinorDown)).toEqual(['3.6.0', '3.5.0', '3.9.0'])
+  expect(['3.7.1', '3.6', '3.10.0'].map(previousMinorVersion)).toEqual(['3.6.0', '3.5.0', '3.9.0'])
 })
 
 test.each([
@@ -51,10 +53,10 @@ test.each([
     log: silentLog,
     isLeader: () => true,
     members: () => [own],
-    newest: '3.7.0',
-    agreed: () => agreed,
+    maxVersion: '3.7.0',
+    agreedVersion: () => agreed,
     downgrade: () => undefined,
-    ask: async () => ({ etcdserver: '3.7.1', etcdcluster: '3.7.0', storage: '3.7.0' }),
+    fetchVersion: async () => ({ etcdserver: '3.7.1', etcdcluster: '3.7.0', storage: '3.7.0' }),
     propose: async (version) => got.push(version),
   })
   monitor.check()

@@ -4,10 +4,10 @@ import { cp, readdir, rename, rm } from 'node:fs/promises'
 import { describe, expect, test } from 'vitest'
 import { silentLog } from '../../../src/platform/log.js'
 import { EntryType } from '../../../src/protocol/etcd/gen/raft.js'
-import { FirstStart, judged } from '../../../src/server/membership/first-start.js'
+import { FirstStartCheck, inferPriorRun } from '../../../src/server/membership/first-start.js'
+import { membersWithUnappliedAttributes } from '../../../src/server/membership/member-attributes.js'
 import { Membership } from '../../../src/server/membership/membership.js'
 import { publishAttributes } from '../../../src/server/membership/publication.js'
-import { membersHeardOf } from '../../../src/server/membership/published.js'
 import type { Server } from '../../../src/server/server.js'
 import type { MemberRecord } from '../../../src/storage/schema.js'
 import { encodeV2Request } from '../../../src/storage/v2-request.js'
@@ -17,7 +17,10 @@ import { newManualClock } from '../../support/manual-clock.js'
 import { ownMembers } from '../../support/own-members.js'
 
 const member = (id: bigint, isStarted = false): MemberRecord => ({
-  ...{ id, name: `m${id}`, peerUrls: [`http://m${id}:2380`], isLearner: false },
+  id,
+  name: `m${id}`,
+  peerUrls: [`http://m${id}:2380`],
+  isLearner: false,
   clientUrls: isStarted ? [`http://m${id}:2379`] : [],
 })
 
@@ -39,7 +42,7 @@ describe('the others say of member 1', () => {
     { name: 'that it is none of them', count: 3, lists: [others], past: undefined },
   ]
   test.each(cases)('$name', ({ count, lists, past }) => {
-    expect(judged(member(1n), count, lists)).toEqual(past)
+    expect(inferPriorRun(member(1n), count, lists)).toEqual(past)
   })
 })
 
@@ -49,9 +52,9 @@ test('a member that is alone is new at once', async () => {
   await new Promise<void>((onNew, onLost) => {
     const clock = newManualClock() // stands still
     const askMembers = async () => []
-    const times = { clock, retryMs: 100, settleMs: 1_000 }
-    const parts = { memberId: 1n, membership, askMembers, log: silentLog, ...times }
-    new FirstStart({ ...parts, onNew, onLost }).attempt()
+    const times = { clock, retryMs: 100, confirmDelayMs: 1_000 }
+    const parts = { memberId: 1n, membership, fetchMembers: askMembers, log: silentLog, ...times }
+    new FirstStartCheck({ ...parts, onNew, onDataLost: onLost }).attempt()
   })
 })
 
@@ -77,7 +80,7 @@ test('who has started is known from entries that are not applied yet, of old and
     Index: at,
     Data,
   }))
-  const heard = membersHeardOf(membership, entries)
+  const heard = membersWithUnappliedAttributes(membership, entries)
   expect(heard.map(({ clientUrls }) => clientUrls)).toEqual([['http://a'], ['http://b'], []])
   expect(membership.list().flatMap(({ clientUrls }) => clientUrls)).toEqual([])
 })

@@ -40,7 +40,7 @@ function publicationOf(members: number, versions: readonly (string | undefined)[
     log: silentLog,
     retryMs,
     requestTimeoutMs: 7_000,
-    askVersions: async () => versions,
+    fetchVersions: async () => versions,
   })
   return { membership, clock, asked, publication }
 }

@@ -18,8 +18,15 @@ class Members implements Disposable {
 
   constructor(size: number, config: Partial<ServerConfig> = {}) {
     this.cluster = new Cluster({
-      ...{ time: this.time, random: seededRandom(1), size, note: () => {}, bend: () => {} },
-      ...{ snapshotCatchupEntries: 50, preVote: true, snapshotCount: 10_000, segmentBytes: 64_000 },
+      time: this.time,
+      random: seededRandom(1),
+      size,
+      note: () => {},
+      bend: () => {},
+      snapshotCatchupEntries: 50,
+      preVote: true,
+      snapshotCount: 10_000,
+      segmentBytes: 64_000,
       connectionAgeMs: 0,
       config,
       onFailure: (_, error) => {

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import { silentLog } from '../../../src/platform/log.js'
 import { Message, MessageType } from '../../../src/protocol/etcd/gen/raft.js'
-import { LateHeartbeats } from '../../../src/server/metrics/figures.js'
+import { LateHeartbeatDetector } from '../../../src/server/metrics/member-stats.js'
 import { newManualClock } from '../../support/manual-clock.js'
 
 const message = (to: bigint, type: MessageType): Message =>
@@ -10,7 +10,7 @@ const message = (to: bigint, type: MessageType): Message =>
 
 test('a heartbeat more than two intervals after the last one to the same member is late', () => {
   const clock = newManualClock()
-  const late = new LateHeartbeats({ clock, log: silentLog }, 100)
+  const late = new LateHeartbeatDetector({ clock, log: silentLog }, 100)
   const beat = (to: bigint) => late.onSend([message(to, MessageType.MsgHeartbeat)])
   const counts: number[] = []
   const after = (ms: number, work: () => void) => {

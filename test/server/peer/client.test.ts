@@ -5,7 +5,7 @@ import type { AddressInfo } from 'node:net'
 import { describe, expect, test } from 'vitest'
 import { EtcdError } from '../../../src/protocol/etcd/rpc-errors.js'
 import {
-  askVersion,
+  getFirstVersion,
   getMembers,
   getVersion,
   leaseTimeToLive,
@@ -58,8 +58,8 @@ test('versions are those of the member, by whichever URL it is reached', async (
   const version = { etcdserver: '3.7.1', etcdcluster: 'not_decided', storage: '3.7.0' }
   await using end = await answering({ version: () => version })
   expect(await getVersion(end.url, { timeoutMs })).toEqual(version)
-  expect(await askVersion([nobody, end.url], timeoutMs)).toEqual(version)
-  expect(await askVersion([nobody], timeoutMs)).toBeUndefined()
+  expect(await getFirstVersion([nobody, end.url], timeoutMs)).toEqual(version)
+  expect(await getFirstVersion([nobody], timeoutMs)).toBeUndefined()
 })
 
 describe('a promotion', () => {

@@ -3,10 +3,10 @@
 import { type Clock, systemClock } from '../../../src/platform/clock.js'
 import type { Log } from '../../../src/platform/log.js'
 import { Message, MessageType } from '../../../src/protocol/etcd/gen/raft.js'
-import { HttpTransport, type PeerTransportParts } from '../../../src/server/peer/http-transport.js'
+import { HttpTransport, type PeerTransportDeps } from '../../../src/server/peer/http-transport.js'
 import { identityHeaders } from '../../../src/server/peer/identity.js'
 import { encodeMessage } from '../../../src/server/peer/message-stream.js'
-import { type Answer, exchange } from '../../../src/server/peer/post.js'
+import { type PeerResponse, sendRequest } from '../../../src/server/peer/request.js'
 import type { PeerHandlers, PeerTransport } from '../../../src/server/peer/transport.js'
 
 export const clusterId = 0xcdf818194e3a8c32n
@@ -54,7 +54,7 @@ export interface EndOptions {
   id: bigint
   clock?: Clock
   handlers?: Partial<PeerHandlers>
-  parts?: Partial<PeerTransportParts>
+  parts?: Partial<PeerTransportDeps>
   listen?: Parameters<PeerTransport['listen']>[0]
   scheme?: 'http' | 'https'
 }
@@ -140,9 +140,9 @@ export function raftMessage(fields: Partial<Message> & { to: bigint; from: bigin
 }
 
 /** What an end answers to a message that another member posts. */
-export function postMessage(to: End, message: Message): Promise<Answer> {
+export function postMessage(to: End, message: Message): Promise<PeerResponse> {
   const own = { localId: message.from, clusterId, peerUrls: [], version: '3.4.23' }
-  return exchange({
+  return sendRequest({
     url: to.url,
     path: '/raft',
     method: 'POST',

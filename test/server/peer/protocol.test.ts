@@ -6,9 +6,9 @@ import { MessageType } from '../../../src/protocol/etcd/gen/raft.js'
 import { LeaseKeepAliveRequest } from '../../../src/protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../../src/protocol/etcd/rpc-errors.js'
 import { getMembers, peerHashKv, renewLease } from '../../../src/server/peer/client.js'
-import { encodeMessage, framed } from '../../../src/server/peer/message-stream.js'
+import { encodeFramed, encodeMessage } from '../../../src/server/peer/message-stream.js'
 import type { PeerHandlers } from '../../../src/server/peer/transport.js'
-import { memberHex } from '../../../src/storage/schema.js'
+import { formatMemberHex } from '../../../src/storage/schema.js'
 import {
   describeWithEtcd,
   freePorts,
@@ -107,7 +107,7 @@ describeWithEtcd('the peer port, beside a real one', () => {
     await etcd.etcdctl(add('1'))
     const first = await getMembers([url], { timeoutMs: 60_000 })
     const removed = first.members.find(({ isLearner }) => isLearner)?.id ?? 0n
-    await etcd.etcdctl(['member', 'remove', memberHex(removed)])
+    await etcd.etcdctl(['member', 'remove', formatMemberHex(removed)])
     await etcd.etcdctl(add('2'))
     await etcd.etcdctl(['put', 'k', 'v'])
     leaseId = /lease (\w+)/.exec(await etcd.etcdctl(['lease', 'grant', '600']))?.[1] ?? ''
@@ -186,7 +186,7 @@ describeWithEtcd('the peer port, beside a real one', () => {
     [{ 'X-Server-Version': '4.0.0', 'X-Min-Cluster-Version': '3.0.0' }, 404],
     [{ 'X-Server-Version': '3.7.1', 'X-Min-Cluster-Version': '3.0.0' }, 404],
   ])('compares versions: %j', async (headers, status) => {
-    const all = { ...headers, 'X-Etcd-Cluster-ID': memberHex(own.clusterId) }
+    const all = { ...headers, 'X-Etcd-Cluster-ID': formatMemberHex(own.clusterId) }
     const path = '/raft/stream/message/77'
     expect((await expectSame({ method: 'GET', path, headers: all })).status).toBe(status)
   })
@@ -212,22 +212,29 @@ describeWithEtcd('the peer port, beside a real one', () => {
     ['GET', '/raft/stream/message/LEARNER', 412, 'to field mismatch\n'],
   ])('refuses a dial: %s %s', async (method, asked, status, text) => {
     const path = asked
-      .replace('REMOVED', memberHex(own.removed))
-      .replace('LEARNER', memberHex(own.learner))
-    const headers = { ...versions, 'X-Etcd-Cluster-ID': memberHex(own.clusterId), 'X-Raft-To': '1' }
+      .replace('REMOVED', formatMemberHex(own.removed))
+      .replace('LEARNER', formatMemberHex(own.learner))
+    const headers = {
+      ...versions,
+      'X-Etcd-Cluster-ID': formatMemberHex(own.clusterId),
+      'X-Raft-To': '1',
+    }
     const { status: got, body } = await expectSame({ method, path, headers })
     expect([got, body]).toEqual([status, text])
   })
 
   test.each(['message', 'msgapp'])('opens a stream %s to a member', async (kind) => {
-    const path = `/raft/stream/${kind}/${memberHex(own.learner)}`
-    const ids = { 'X-Etcd-Cluster-ID': memberHex(own.clusterId), 'X-Raft-To': memberHex(own.id) }
+    const path = `/raft/stream/${kind}/${formatMemberHex(own.learner)}`
+    const ids = {
+      'X-Etcd-Cluster-ID': formatMemberHex(own.clusterId),
+      'X-Raft-To': formatMemberHex(own.id),
+    }
     const { status } = await expectSame({ method: 'GET', path, headers: { ...versions, ...ids } })
     expect(status).toBe(200)
   })
 
   test('takes a message, and refuses what is none', async () => {
-    const headers = { ...versions, 'X-Etcd-Cluster-ID': memberHex(own.clusterId) }
+    const headers = { ...versions, 'X-Etcd-Cluster-ID': formatMemberHex(own.clusterId) }
     const to = { method: 'POST', path: '/raft', headers }
     const message = raftMessage({
       type: MessageType.MsgHeartbeatResp,
@@ -239,8 +246,8 @@ describeWithEtcd('the peer port, beside a real one', () => {
   })
 
   test('refuses a snapshot that is none', async () => {
-    const headers = { ...versions, 'X-Etcd-Cluster-ID': memberHex(own.clusterId) }
-    const body = Buffer.concat(framed(raftMessage({ from: own.learner, to: own.id })))
+    const headers = { ...versions, 'X-Etcd-Cluster-ID': formatMemberHex(own.clusterId) }
+    const body = Buffer.concat(encodeFramed(raftMessage({ from: own.learner, to: own.id })))
     const { status, body: text } = await expectSame({
       method: 'POST',
       path: '/raft/snapshot',
@@ -308,7 +315,7 @@ describeWithEtcd('the peer port, beside a real one', () => {
 })
 
 describe('the peer port of ours', () => {
-  const headers = { ...versions, 'X-Etcd-Cluster-ID': memberHex(clusterId) }
+  const headers = { ...versions, 'X-Etcd-Cluster-ID': formatMemberHex(clusterId) }
 
   test.each(['3.4', 'new', '3.4.23.1', '', '9'.repeat(400)])(
     'refuses a version that is none: %s',

@@ -8,11 +8,11 @@ import {
   type ByteParser,
   decodeMessage,
   encodeMessage,
-  lengthPrefixed,
   newAppendEncoder,
   newMessageEncoder,
   parseAppends,
   parseMessages,
+  readLengthPrefixed,
   type StreamEncoder,
 } from '../../../src/server/peer/message-stream.js'
 import { raftMessage } from './ends.js'
@@ -199,7 +199,7 @@ describe('the stream of appends', () => {
 test('bytes that follow what was asked for are left', () => {
   const feed = new ByteFeed(
     (function* () {
-      yield* lengthPrefixed(10)
+      yield* readLengthPrefixed(10)
     })(),
   )
   feed.push(hex('0000000000000002 aa'))

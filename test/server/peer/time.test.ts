@@ -5,8 +5,8 @@ import http from 'node:http'
 import net, { type AddressInfo } from 'node:net'
 import { afterEach, describe, expect, test } from 'vitest'
 import { MessageType } from '../../../src/protocol/etcd/gen/raft.js'
-import { framed, newMessageEncoder } from '../../../src/server/peer/message-stream.js'
-import { memberHex } from '../../../src/storage/schema.js'
+import { encodeFramed, newMessageEncoder } from '../../../src/server/peer/message-stream.js'
+import { formatMemberHex } from '../../../src/storage/schema.js'
 import { freePorts } from '../../support/free-ports.js'
 import { newManualClock } from '../../support/manual-clock.js'
 import { clusterId, type End, heard, raftMessage, startEnd, until } from './ends.js'
@@ -45,13 +45,13 @@ async function dial(end: End, kind = 'message') {
   const request = http.get({
     host: '127.0.0.1',
     port: end.port,
-    path: `/raft/stream/${kind}/${memberHex(b)}`,
+    path: `/raft/stream/${kind}/${formatMemberHex(b)}`,
     agent: false,
     headers: {
       'X-Server-Version': '3.4.23',
       'X-Min-Cluster-Version': '3.0.0',
-      'X-Etcd-Cluster-ID': memberHex(clusterId),
-      'X-Raft-To': memberHex(a),
+      'X-Etcd-Cluster-ID': formatMemberHex(clusterId),
+      'X-Raft-To': formatMemberHex(a),
     },
   })
   opened.push(() => request.destroy())
@@ -122,7 +122,7 @@ describe('a stream that a peer has dialled', () => {
     await until(() => first.isEnded)
     end.transport.send([message(7)])
     await until(() => second.bytes.length > 0)
-    expect(second.bytes).toEqual(Buffer.concat(framed(message(7))))
+    expect(second.bytes).toEqual(Buffer.concat(encodeFramed(message(7))))
     expect([first.bytes.length, first.isBroken]).toEqual([0, false])
   })
 
@@ -147,7 +147,7 @@ describe('a stream that a peer has dialled', () => {
     const next = (await dial(end)).read()
     end.transport.send([message(8)])
     await until(() => next.bytes.length > 0)
-    expect(next.bytes).toEqual(Buffer.concat(framed(message(8))))
+    expect(next.bytes).toEqual(Buffer.concat(encodeFramed(message(8))))
   })
 })
 
@@ -181,11 +181,11 @@ describe('a stream that is dialled', () => {
       await dialledAgain(clock, () => peer.dials('message') >= count, 100)
     }
     expect(headers).toMatchObject({
-      'x-server-from': memberHex(a),
+      'x-server-from': formatMemberHex(a),
       'x-server-version': '3.4.23',
       'x-min-cluster-version': '3.0.0',
-      'x-etcd-cluster-id': memberHex(clusterId),
-      'x-raft-to': memberHex(b),
+      'x-etcd-cluster-id': formatMemberHex(clusterId),
+      'x-raft-to': formatMemberHex(b),
       'x-peerurls': end.url,
     })
   })
@@ -215,7 +215,7 @@ describe('a stream that is dialled', () => {
     await until(() => end.transport.activeSince(b) !== undefined)
     for (let index = 1; index < 4; index++) {
       clock.advance(4_000)
-      const said = framed(raftMessage({ from: b, to: a, index }))
+      const said = encodeFramed(raftMessage({ from: b, to: a, index }))
       for (const stream of streams) stream.write(Buffer.concat(said))
       await end.message((message) => message.index === index)
     }
@@ -229,7 +229,7 @@ describe('a stream that is dialled', () => {
       if (!request.url?.includes('/message/')) return
       const toOther = raftMessage({ from: b, to: 77n, index: 1 })
       const toUs = raftMessage({ from: b, to: a, index: 2 })
-      response.write(Buffer.concat([...framed(toOther), ...framed(toUs)]))
+      response.write(Buffer.concat([...encodeFramed(toOther), ...encodeFramed(toUs)]))
     })
     await using end = await startEnd({ id: a })
     end.transport.addPeer(b, [peer.url])

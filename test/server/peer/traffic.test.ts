@@ -1,7 +1,7 @@
 // What the transport counts of its peers: bytes at both ends, snapshots, and what got lost.
 import { expect, test } from 'vitest'
 import { type Message, MessageType } from '../../../src/protocol/etcd/gen/raft.js'
-import { PeerFigures, PeerTraffic } from '../../../src/server/peer/traffic.js'
+import { PeerMetrics, PeerTraffic } from '../../../src/server/peer/traffic.js'
 import { connect, raftMessage, startEnd, until } from './ends.js'
 
 const a = 0x10bbd00daf2ae0e1n
@@ -13,7 +13,7 @@ async function connectedPair() {
   const left = await startEnd({ id: a, parts: { traffic: fromLeft } })
   const right = await startEnd({ id: b, parts: { traffic: fromRight } })
   await connect(left, right, { a, b })
-  return { left, right, toRight: fromLeft.of(b), toLeft: fromRight.of(a) }
+  return { left, right, toRight: fromLeft.forPeer(b), toLeft: fromRight.forPeer(a) }
 }
 
 test('bytes of messages are counted where they leave and where they arrive', async () => {
@@ -73,7 +73,7 @@ test('a peer that goes is counted once, and messages that cannot reach it are', 
 })
 
 test('a peer that was never there is not lost', () => {
-  const peer = new PeerFigures()
+  const peer = new PeerMetrics()
   peer.setActive(false)
   peer.setActive(true)
   peer.setActive(true)

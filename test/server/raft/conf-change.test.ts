@@ -1,8 +1,11 @@
 // Who belongs to the cluster after each kind of change, and what the tracker keeps of them.
 import { expect, test } from 'vitest'
 import { ConfChangeType } from '../../../src/protocol/etcd/gen/raft.js'
-import { changedMembership, restoredMembership } from '../../../src/server/raft/conf-change.js'
-import { Tracker } from '../../../src/server/raft/tracker.js'
+import {
+  membershipAfterChange,
+  membershipFromConfState,
+} from '../../../src/server/raft/conf-change.js'
+import { ProgressTracker } from '../../../src/server/raft/tracker.js'
 
 const types = {
   add: ConfChangeType.ConfChangeAddNode,
@@ -35,14 +38,16 @@ for (const [name, type, node_id, voters, learners] of cases) {
   test(`membership: ${name}`, () => {
     const before = { voters: [1n, 3n], learners: [4n] }
     const change = { id: 7n, type: types[type], node_id }
-    expect(changedMembership(before, change)).toEqual({ voters, learners })
+    expect(membershipAfterChange(before, change)).toEqual({ voters, learners })
   })
 }
 
 test('the last voter cannot be taken away', () => {
   const alone = { voters: [1n], learners: [2n] }
   for (const type of [types.remove, types.learn]) {
-    expect(() => changedMembership(alone, { id: 7n, type, node_id: 1n })).toThrow('last voter 1')
+    expect(() => membershipAfterChange(alone, { id: 7n, type, node_id: 1n })).toThrow(
+      'last voter 1',
+    )
   }
 })
 
@@ -54,14 +59,14 @@ test('a joint configuration is refused, not guessed at', () => {
     learners_next: [],
     auto_leave: false,
   }
-  expect(() => restoredMembership(state)).toThrow('joint')
+  expect(() => membershipFromConfState(state)).toThrow('joint')
 })
 
 test('a newcomer is probed from the end of the log, those who stay keep their progress', () => {
-  const tracker = new Tracker({ countMax: 8, bytesMax: 1_000 })
-  tracker.switchTo({ voters: [1n, 2n], learners: [] }, 5)
+  const tracker = new ProgressTracker({ countMax: 8, bytesMax: 1_000 })
+  tracker.setMembership({ voters: [1n, 2n], learners: [] }, 5)
   tracker.progress.get(2n)?.acknowledge(4)
-  tracker.switchTo({ voters: [2n], learners: [0x10n, 3n].reverse() }, 9)
+  tracker.setMembership({ voters: [2n], learners: [0x10n, 3n].reverse() }, 9)
   expect([...tracker.progress.keys()]).toEqual([2n, 3n, 0x10n])
   expect(tracker.progress.get(2n)?.match).toBe(4)
   const newcomer = tracker.progress.get(3n)
@@ -71,8 +76,8 @@ test('a newcomer is probed from the end of the log, those who stay keep their pr
 })
 
 test('a repeated vote is one vote', () => {
-  const tracker = new Tracker({ countMax: 8, bytesMax: 1_000 })
-  tracker.switchTo({ voters: [1n, 2n, 3n, 4n, 5n], learners: [] }, 5)
+  const tracker = new ProgressTracker({ countMax: 8, bytesMax: 1_000 })
+  tracker.setMembership({ voters: [1n, 2n, 3n, 4n, 5n], learners: [] }, 5)
   expect(tracker.recordVote(1n, true)).toBe('pending')
   expect(tracker.recordVote(2n, true)).toBe('pending')
   expect(tracker.recordVote(2n, true)).toBe('pending')

@@ -53,9 +53,9 @@ test('a conflict cuts the log there, also below what is stable', () => {
 
 test('counting commits an entry of the own term, and with it those before (raft §5.4.2)', () => {
   const log = logOf([1, 2, 2, 4])
-  expect([log.commitCounted(3, 4), log.committed]).toEqual([false, 0])
-  expect([log.commitCounted(4, 4), log.committed]).toEqual([true, 4])
-  expect([log.commitCounted(3, 2), log.committed]).toEqual([false, 4])
+  expect([log.maybeCommit(3, 4), log.committed]).toEqual([false, 0])
+  expect([log.maybeCommit(4, 4), log.committed]).toEqual([true, 4])
+  expect([log.maybeCommit(3, 2), log.committed]).toEqual([false, 4])
 })
 
 test('a late and shorter append cuts nothing off', () => {

@@ -75,18 +75,18 @@ test('a refusal moves a probe back to the hint, but not below match', () => {
   ]
   for (const { match, next, refused, hint, to } of cases) {
     const progress = progressAt(match, next)
-    expect(progress.moveBack(refused, hint)).toBe(true)
+    expect(progress.maybeDecreaseNext(refused, hint)).toBe(true)
     expect(progress.next).toBe(to)
   }
 })
 
 test('a late refusal says nothing', () => {
   const probe = progressAt(3, 10)
-  expect(probe.moveBack(7, 5)).toBe(false)
+  expect(probe.maybeDecreaseNext(7, 5)).toBe(false)
   expect(probe.next).toBe(10)
   const replicate = replicating(8)
-  expect(replicate.moveBack(8, 2)).toBe(false)
-  expect(replicate.moveBack(9, 2)).toBe(true)
+  expect(replicate.maybeDecreaseNext(8, 2)).toBe(false)
+  expect(replicate.maybeDecreaseNext(9, 2)).toBe(true)
   expect(replicate.next).toBe(9)
 })
 

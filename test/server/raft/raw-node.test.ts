@@ -137,11 +137,11 @@ test('a member that skips the wait still lets a leader be heard, and then waits 
       node.tick()
       return node.role
     })
-  node.skipWait()
+  node.fastForwardElection()
   node.tick()
   node.step(message({ type: MessageType.MsgHeartbeat, term: 1 }))
   expect(rolesAfter(9)).toEqual(Array(9).fill('follower'))
-  node.skipWait()
+  node.fastForwardElection()
   expect(rolesAfter(2)).toEqual(['follower', 'candidate'])
 })
 

@@ -12,7 +12,7 @@ const read = (name: string): Message =>
   })
 
 const confirmed = (reads: ReadOnly): string[] =>
-  reads.confirmed(voters, 1n).map(({ request }) => String(request.entries[0]?.Data))
+  reads.takeConfirmed(voters, 1n).map(({ request }) => String(request.entries[0]?.Data))
 
 const contextOf = (reads: ReadOnly): Buffer => reads.context() ?? Buffer.alloc(0)
 

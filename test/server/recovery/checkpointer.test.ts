@@ -5,7 +5,7 @@ import { expect, test } from 'vitest'
 import { lineLog, silentLog } from '../../../src/platform/log.js'
 import { systemRandom } from '../../../src/platform/random.js'
 import { serverConfig } from '../../../src/server/config.js'
-import { Figures } from '../../../src/server/metrics/figures.js'
+import { MemberStats } from '../../../src/server/metrics/member-stats.js'
 import { captureBuckets } from '../../../src/server/recovery/checkpoint.js'
 import { Checkpointer } from '../../../src/server/recovery/checkpointer.js'
 import { emptyState } from '../../../src/server/recovery/recover.js'
@@ -13,7 +13,7 @@ import { restoreState } from '../../../src/server/recovery/restore-state.js'
 import { SimpleTokens } from '../../../src/storage/auth/token.js'
 import { checkDatabase } from '../../../src/storage/bbolt/check.js'
 import { createDatabase } from '../../../src/storage/bbolt/writer.js'
-import type { Wal } from '../../../src/storage/wal/writer.js'
+import type { Wal } from '../../../src/storage/wal/open.js'
 import { FakeFiles, seededRandom } from '../../support/fake-files.js'
 import { newManualClock } from '../../support/manual-clock.js'
 
@@ -40,10 +40,10 @@ async function newBench({ entriesMax = 10_000 } = {}) {
   const position = () => ({ index, term: 1 })
   await files.makeDir('/snap')
   await createDatabase(db, captureBuckets(state, position()), { files })
-  const figures = new Figures({ clock, log: silentLog }, 100)
+  const figures = new MemberStats({ clock, log: silentLog }, 100)
   const lines: string[] = []
   const logger = lineLog('info', (line) => lines.push(JSON.parse(line).msg), clock.wall)
-  const parts = { state, snapDir: '/snap', wal, files, clock, logger, figures, position }
+  const parts = { state, snapDir: '/snap', wal, files, clock, logger, stats: figures, position }
   const checkpointer = new Checkpointer(parts, entriesMax, { database: 0, snapshot: 0 })
 
   /** An entry that puts so many keys, or the same ones again. */
@@ -93,8 +93,22 @@ async function newBench({ entriesMax = 10_000 } = {}) {
   const inode = async () => (await files.stat(db))?.inode
   const size = async () => (await files.stat(db))?.size ?? 0
   return {
-    ...{ state, store, files, clock, checkpointer, snapshots, position, lines },
-    ...{ put, applied, quietSecond, restored, expectSaved, written, inode, size },
+    state,
+    store,
+    files,
+    clock,
+    checkpointer,
+    snapshots,
+    position,
+    lines,
+    put,
+    applied,
+    quietSecond,
+    restored,
+    expectSaved,
+    written,
+    inode,
+    size,
   }
 }
 
@@ -256,7 +270,7 @@ test('a damaged or missing database is written anew', async () => {
 
 test('nothing is written while a leader sends a database', async () => {
   const bench = await newBench({ entriesMax: 10 })
-  await bench.checkpointer.hold()
+  await bench.checkpointer.suspend()
   const bytes = await bench.written(async () => {
     for (let at = 0; at < 30; at++) bench.put(1)
     await bench.quietSecond()

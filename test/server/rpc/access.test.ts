@@ -3,19 +3,19 @@ import { expect, test } from 'vitest'
 import { systemRandom } from '../../../src/platform/random.js'
 import { Access } from '../../../src/server/rpc/access.js'
 import { IndexWait } from '../../../src/server/wait.js'
-import { Passwords } from '../../../src/storage/auth/password.js'
+import { PasswordHasher } from '../../../src/storage/auth/password.js'
 import { AuthStore } from '../../../src/storage/auth/store.js'
 import { SimpleTokens } from '../../../src/storage/auth/token.js'
 import { newManualClock } from '../../support/manual-clock.js'
 
 function newParts({ isCertificateChecked = true } = {}) {
   const tokens = new SimpleTokens({ clock: newManualClock(), random: systemRandom }, 300)
-  const auth = new AuthStore({ tokens, passwords: new Passwords(4, systemRandom) })
+  const auth = new AuthStore({ tokens, passwords: new PasswordHasher(4, systemRandom) })
   auth.addUser({ name: 'root', password: Buffer.alloc(0), noPassword: true })
   auth.grantRole('root', 'root')
   auth.enable()
   const applied = new IndexWait()
-  applied.reached(10)
+  applied.onApplied(10)
   return { auth, applied, access: new Access({ auth, applied, isCertificateChecked }) }
 }
 
@@ -73,11 +73,11 @@ test('while authentication is off, nobody is anybody', async () => {
 
 test('a token of a login that is not applied here yet waits for it', async () => {
   const { access, auth, applied } = newParts()
-  const login = { user: 'ann', letters: auth.tokens.letters(), index: 12, revision: 3 }
+  const login = { user: 'ann', tokenPrefix: auth.tokens.generatePrefix(), index: 12, revision: 3 }
   const waiting = access.identify(call({ metadata: { token: auth.tokens.issue(login) } }))
-  applied.reached(11)
-  auth.tokens.remember(login)
-  applied.reached(12)
+  applied.onApplied(11)
+  auth.tokens.register(login)
+  applied.onApplied(12)
   expect(await waiting).toMatchObject({ user: 'ann' })
 })
 

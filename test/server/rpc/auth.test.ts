@@ -2,10 +2,10 @@
 import { expect, test } from 'vitest'
 import { AuthRoleAddRequest } from '../../../src/protocol/etcd/gen/rpc.js'
 import type { ServerCall } from '../../../src/protocol/grpc/server/server.js'
-import { ofText } from '../../../src/server/rpc/auth.js'
+import { withUtf8Check } from '../../../src/server/rpc/auth.js'
 
 const answer = Buffer.from('answer')
-const handler = ofText(AuthRoleAddRequest, { kind: 'unary', handle: () => answer })
+const handler = withUtf8Check(AuthRoleAddRequest, { kind: 'unary', handle: () => answer })
 const handled = (name: Buffer) => {
   if (handler.kind !== 'unary') throw new Error('not the handler')
   return handler.handle(Buffer.concat([Buffer.of(0x0a, name.length), name]), {} as ServerCall)

@@ -1,8 +1,8 @@
 // Streams that are another stream with some things done otherwise.
 import { expect, test } from 'vitest'
-import { frames } from '../../../src/protocol/grpc/frame.js'
+import { frameMessages } from '../../../src/protocol/grpc/message-framing.js'
 import type { ServerStream } from '../../../src/protocol/grpc/server/server.js'
-import { framedWriter, streamWith } from '../../../src/server/rpc/handlers.js'
+import { framedWriter, overrideStream } from '../../../src/server/rpc/handlers.js'
 
 const streamOf = (ways: Pick<ServerStream, 'write' | 'writeFramed'>): ServerStream => ({
   path: '/t.S/M',
@@ -20,21 +20,21 @@ test('nothing is written past a stream that writes in another way', async () => 
     writeFramed: ({ count }) => void written.push(`framed ${count}`),
   })
   const framed = { bytes: Buffer.alloc(5), count: 1 }
-  const reads = streamWith(base, { async *[Symbol.asyncIterator]() {} })
+  const reads = overrideStream(base, { async *[Symbol.asyncIterator]() {} })
   await reads.write(framed.bytes)
   await reads.writeFramed?.(framed)
   expect(written.splice(0)).toEqual(['write 1', 'framed 1'])
 
-  const waits = streamWith(base, { write: async () => void written.push('waited') })
+  const waits = overrideStream(base, { write: async () => void written.push('waited') })
   expect(waits.writeFramed).toBeUndefined()
-  await streamWith(waits, {}).write(framed.bytes)
+  await overrideStream(waits, {}).write(framed.bytes)
   expect(written).toEqual(['waited'])
 })
 
 test('a stream that keeps its messages gets copies of framed ones', async () => {
   const kept: Uint8Array[] = []
   const write = framedWriter(streamOf({ write: async (...some) => void kept.push(...some) }))
-  const bytes = frames([Buffer.from('one'), Buffer.from('two')])
+  const bytes = frameMessages([Buffer.from('one'), Buffer.from('two')])
   await write({ bytes, count: 2 })
   bytes.fill(0)
   expect(kept.map(String)).toEqual(['one', 'two'])

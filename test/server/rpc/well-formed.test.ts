@@ -3,7 +3,7 @@
 import { expect, test } from 'vitest'
 import { InternalRaftRequest } from '../../../src/protocol/etcd/gen/raft_internal.js'
 import * as rpc from '../../../src/protocol/etcd/gen/rpc.js'
-import { wireProblem } from '../../../src/server/rpc/well-formed.js'
+import { findWireError } from '../../../src/server/rpc/well-formed.js'
 import { seededRandom } from '../../support/cutting-proxy.js'
 
 test.each([
@@ -35,7 +35,7 @@ test.each([
   ['TxnRequest', '12050a030a016b', undefined],
   ['TxnRequest', '12050a030a026b0a', 'unexpected EOF'],
 ])('%s %s: %s', (type, hex, problem) => {
-  expect(wireProblem(`etcdserverpb.${type}`, Buffer.from(hex, 'hex'))).toBe(problem)
+  expect(findWireError(`etcdserverpb.${type}`, Buffer.from(hex, 'hex'))).toBe(problem)
 })
 
 /** Field 6 of an entry of the log. */
@@ -50,13 +50,13 @@ const delimited = (message: Buffer, tag: number): Buffer =>
 test('transactions within transactions end somewhere', () => {
   let message: Buffer = Buffer.alloc(0)
   for (let depth = 0; depth < 1500; depth++) message = delimited(delimited(message, 0x22), 0x12)
-  const problem = wireProblem('etcdserverpb.TxnRequest', message)
+  const problem = findWireError('etcdserverpb.TxnRequest', message)
   expect(problem).toBe('proto: exceeded maximum recursion depth')
 })
 
 test('groups within groups that pass can be read in the log', () => {
   const groups = Buffer.concat([Buffer.alloc(900, 0x7b), Buffer.alloc(900, 0x7c)]) // field 15
-  expect(wireProblem('etcdserverpb.LeaseRevokeRequest', groups)).toBeUndefined()
+  expect(findWireError('etcdserverpb.LeaseRevokeRequest', groups)).toBeUndefined()
   const entry = InternalRaftRequest.decode(delimited(groups, leaseRevokeField))
   expect(entry.lease_revoke).toEqual({ ID: '0' })
 })
@@ -69,14 +69,14 @@ const txn = rpc.TxnRequest.fromPartial({ success: [operation, nested], failure: 
 test.each([1, 2, 3])('what passes can be read again (seed %i)', (seed) => {
   const random = seededRandom(seed)
   const whole = Buffer.from(rpc.TxnRequest.encode(txn).finish())
-  expect(wireProblem('etcdserverpb.TxnRequest', whole)).toBeUndefined()
+  expect(findWireError('etcdserverpb.TxnRequest', whole)).toBeUndefined()
   let passed = 0
   for (let round = 0; round < 5_000; round++) {
     const damaged = Buffer.from(whole.subarray(0, whole.length - random(3) * random(whole.length)))
     for (let changes = random(4); changes >= 0 && damaged.length > 0; changes--) {
       damaged[random(damaged.length)] = random(256)
     }
-    if (wireProblem('etcdserverpb.TxnRequest', damaged) !== undefined) continue
+    if (findWireError('etcdserverpb.TxnRequest', damaged) !== undefined) continue
     passed++
     rpc.TxnRequest.decode(damaged)
     InternalRaftRequest.decode(delimited(damaged, txnField))

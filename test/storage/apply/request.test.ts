@@ -4,8 +4,8 @@ import { systemRandom as random } from '../../../src/platform/random.js'
 import { InternalRaftRequest } from '../../../src/protocol/etcd/gen/raft_internal.js'
 import { AlarmType, type DeepPartial } from '../../../src/protocol/etcd/gen/rpc.js'
 import { applyRequest } from '../../../src/storage/apply/request.js'
-import { newState } from '../../../src/storage/apply/state.js'
-import { Passwords } from '../../../src/storage/auth/password.js'
+import { createAppliedState } from '../../../src/storage/apply/state.js'
+import { PasswordHasher } from '../../../src/storage/auth/password.js'
 import { SimpleTokens } from '../../../src/storage/auth/token.js'
 import { bytes } from '../../support/bytes.js'
 import { codeOf } from '../../support/error-code.js'
@@ -16,8 +16,10 @@ const put = (key: string, more = {}) => ({ key: bytes(key), value: bytes('v'), .
 
 function stateAfter(requests: readonly Request[]) {
   const clock = { now: () => 0 }
-  const state = newState({
-    ...{ clock, minTtlSeconds: 2, passwords: new Passwords(4, random) },
+  const state = createAppliedState({
+    clock,
+    minTtlSeconds: 2,
+    passwords: new PasswordHasher(4, random),
     tokens: new SimpleTokens({ clock, random }, 60),
   })
   const apply = (request: Request) =>
@@ -25,8 +27,10 @@ function stateAfter(requests: readonly Request[]) {
   for (const request of requests) apply(request)
   const told = () => ({
     ...state.store.hashKv(0),
-    ...{ revision: state.store.revision, leases: state.lessor.records() },
-    ...{ alarms: state.alarms.list(), auth: state.auth.records() },
+    revision: state.store.revision,
+    leases: state.lessor.records(),
+    alarms: state.alarms.list(),
+    auth: state.auth.records(),
   })
   return { apply, told }
 }

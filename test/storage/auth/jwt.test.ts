@@ -4,7 +4,7 @@ import { describe, expect, test } from 'vitest'
 import { type JwtOptions, JwtTokens } from '../../../src/storage/auth/jwt.js'
 import { newManualClock } from '../../support/manual-clock.js'
 
-const login = { user: 'ann', letters: '', index: 42, revision: 7 }
+const login = { user: 'ann', tokenPrefix: '', index: 42, revision: 7 }
 const rsa = generateKeyPairSync('rsa', { modulusLength: 2048 })
 const curve = (namedCurve: string) => generateKeyPairSync('ec', { namedCurve })
 

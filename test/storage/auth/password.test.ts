@@ -1,9 +1,9 @@
 // Hashing passwords beside other work: right answers, and turns for everybody else.
 import { expect, test } from 'vitest'
 import { systemRandom } from '../../../src/platform/random.js'
-import { PasswordError, Passwords } from '../../../src/storage/auth/password.js'
+import { PasswordError, PasswordHasher } from '../../../src/storage/auth/password.js'
 
-const passwords = new Passwords(5, systemRandom)
+const passwords = new PasswordHasher(5, systemRandom)
 
 test('a password matches its own hash and no other', async () => {
   const hash = await passwords.hash('secret')
@@ -28,11 +28,11 @@ test('a password that would be cut is refused, in the words of Go', async () => 
 })
 
 test('a hash made in one piece is the same kind of hash', async () => {
-  expect(await passwords.matches('old', passwords.hashNow('old'))).toBe(true)
+  expect(await passwords.matches('old', passwords.hashSync('old'))).toBe(true)
 })
 
 test.each([3, 32])('the cost %i, which bcrypt does not know, becomes 10', async (cost) => {
-  expect(new Passwords(cost, systemRandom).hashNow('p')).toMatch(/^\$2a\$10\$/)
+  expect(new PasswordHasher(cost, systemRandom).hashSync('p')).toMatch(/^\$2a\$10\$/)
 })
 
 test('other work gets a turn many times during one hash', async () => {
@@ -43,14 +43,14 @@ test('other work gets a turn many times during one hash', async () => {
     if (!isOver) setImmediate(turn)
   }
   setImmediate(turn)
-  await new Passwords(10, systemRandom).hash('secret')
+  await new PasswordHasher(10, systemRandom).hash('secret')
   isOver = true
   expect(turnCount).toBeGreaterThan(50)
 })
 
 test('hashes are made one after the other, in the order of the calls', async () => {
-  const slow = new Passwords(8, systemRandom).hashNow('p')
-  const quick = passwords.hashNow('p')
+  const slow = new PasswordHasher(8, systemRandom).hashSync('p')
+  const quick = passwords.hashSync('p')
   const done: string[] = []
   const check = (name: string, hash: string) =>
     passwords.matches('p', hash).then(() => done.push(name))
@@ -59,7 +59,7 @@ test('hashes are made one after the other, in the order of the calls', async () 
 })
 
 test('more than can be made in reasonable time are refused at once', async () => {
-  const busy = new Passwords(4, systemRandom)
+  const busy = new PasswordHasher(4, systemRandom)
   const all = Array.from({ length: 1001 }, () => busy.hash('p'))
   await expect(all.at(-1)).rejects.toMatchObject({ code: 'tooManyRequests' })
   expect(await all[0]).toMatch(/^\$2a/)

@@ -3,7 +3,7 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { Permission_Type as Type } from '../../../src/protocol/etcd/gen/auth.js'
-import { isGrantable, permittedKeys } from '../../../src/storage/auth/permission-range.js'
+import { buildPermittedKeys, isGrantable } from '../../../src/storage/auth/permission-range.js'
 import { bytes } from '../../support/bytes.js'
 
 const { READ, WRITE, READWRITE } = Type
@@ -79,26 +79,26 @@ test.each<[asked: [string, string], granted: [string, string][], permitted: bool
   ],
   [['a', 'a'], [['a', 'd']], false],
 ])('%j of %j: %s', (asked, granted, expected) => {
-  const { read } = permittedKeys(granted.map((each) => permission(each)))
-  expect(read.cover(bytes(asked[0]), bytes(asked[1]))).toBe(expected)
+  const { read } = buildPermittedKeys(granted.map((each) => permission(each)))
+  expect(read.covers(bytes(asked[0]), bytes(asked[1]))).toBe(expected)
 })
 
 test('reading and writing are permitted apart', () => {
-  const { read, write } = permittedKeys([
+  const { read, write } = buildPermittedKeys([
     permission(['a', ''], READ),
     permission(['b', ''], WRITE),
     permission(['c', ''], READWRITE),
   ])
   const permitted = (keys: typeof read) =>
-    ['a', 'b', 'c'].filter((key) => keys.cover(bytes(key), bytes('')))
+    ['a', 'b', 'c'].filter((key) => keys.covers(bytes(key), bytes('')))
   expect(permitted(read)).toEqual(['a', 'c'])
   expect(permitted(write)).toEqual(['b', 'c'])
 })
 
 test('what an old etcd may have stored with no key permits nothing', () => {
-  const { read } = permittedKeys([permission(['', '\0']), permission(['', ''])])
-  expect(read.cover(bytes('a'), bytes(''))).toBe(false)
-  expect(read.cover(bytes('\0'), bytes('\0'))).toBe(false)
+  const { read } = buildPermittedKeys([permission(['', '\0']), permission(['', ''])])
+  expect(read.covers(bytes('a'), bytes(''))).toBe(false)
+  expect(read.covers(bytes('\0'), bytes('\0'))).toBe(false)
 })
 
 test.each<[string, string, boolean]>([
@@ -140,12 +140,12 @@ describe('against a model', () => {
         const inside = sample.filter((key) => holds(asked, key))
         fc.pre(inside.length > 0)
         const expected = inside.every((key) => granted.some((each) => holds(each, key)))
-        const { write } = permittedKeys(granted.map((each) => permission(each)))
+        const { write } = buildPermittedKeys(granted.map((each) => permission(each)))
         // What lies above all samples is only held by an open end.
         const isOpen = asked[1] === '\0'
         const topHeld = granted.some(([, end]) => end === '\0')
         const wanted = expected && (!isOpen || topHeld)
-        expect(write.cover(bytes(asked[0]), bytes(asked[1]))).toBe(wanted)
+        expect(write.covers(bytes(asked[0]), bytes(asked[1]))).toBe(wanted)
       },
     )
     fc.assert(property, { numRuns: 3000 })

@@ -2,7 +2,7 @@
 import { beforeEach, describe, expect, test } from 'vitest'
 import { systemRandom } from '../../../src/platform/random.js'
 import { Permission_Type as Type } from '../../../src/protocol/etcd/gen/auth.js'
-import { Passwords } from '../../../src/storage/auth/password.js'
+import { PasswordHasher } from '../../../src/storage/auth/password.js'
 import { AuthStore } from '../../../src/storage/auth/store.js'
 import { SimpleTokens } from '../../../src/storage/auth/token.js'
 import { bytes } from '../../support/bytes.js'
@@ -18,7 +18,7 @@ const keys = (key: string, end = '') => ({ key: bytes(key), end: bytes(end) })
 
 function newStore(): AuthStore {
   const tokens = new SimpleTokens({ clock: newManualClock(), random: systemRandom }, 300)
-  return new AuthStore({ tokens, passwords: new Passwords(4, systemRandom) })
+  return new AuthStore({ tokens, passwords: new PasswordHasher(4, systemRandom) })
 }
 
 let auth: AuthStore
@@ -111,7 +111,7 @@ describe('a change is refused:', () => {
     ['roleNotFound', () => auth.revokePermission('writer', keys('a'))],
     ['permissionNotGranted', () => auth.revokePermission('reader', keys('a'))],
     ['permissionNotGranted', () => auth.revokePermission('reader', keys('b', 'c'))],
-    ['authNotEnabled', () => auth.logIn({ user: 'ann', letters: 'x', index: 1 })],
+    ['authNotEnabled', () => auth.logIn({ user: 'ann', tokenPrefix: 'x', index: 1 })],
   ])('%s (%s)', (code, change) => {
     expect(change).toThrow(expect.objectContaining({ code }))
   })
@@ -196,7 +196,7 @@ describe('who may do what', () => {
   beforeEach(fill)
 
   test('is not asked until it is enabled', () => {
-    expect(() => auth.check(undefined, 'write', keys('z'))).not.toThrow()
+    expect(() => auth.checkAccess(undefined, 'write', keys('z'))).not.toThrow()
     expect(() => auth.checkRoot(undefined)).not.toThrow()
     expect(auth.isRoot(undefined)).toBe(true)
   })
@@ -212,7 +212,7 @@ describe('who may do what', () => {
   ])('%s %s [%s, %s): %s', (user, access, key, end, code) => {
     auth.enable()
     const who = user === undefined ? undefined : now(user)
-    const check = () => auth.check(who, access, keys(key, end))
+    const check = () => auth.checkAccess(who, access, keys(key, end))
     if (code === undefined) expect(check).not.toThrow()
     else expect(check).toThrow(expect.objectContaining({ code }))
   })
@@ -234,12 +234,14 @@ describe('who may do what', () => {
     const before = now('ann')
     auth.revokePermission('reader', keys('a', 'c'))
     const code = 'authOldRevision'
-    expect(() => auth.check(before, 'read', keys('a'))).toThrow(expect.objectContaining({ code }))
-    expect(() => auth.check(now('ann'), 'read', keys('a'))).toThrow(
+    expect(() => auth.checkAccess(before, 'read', keys('a'))).toThrow(
+      expect.objectContaining({ code }),
+    )
+    expect(() => auth.checkAccess(now('ann'), 'read', keys('a'))).toThrow(
       expect.objectContaining({ code: 'permissionDenied' }),
     )
     auth.grantPermission('reader', permission('a', '', READ))
-    expect(() => auth.check(now('ann'), 'read', keys('a'))).not.toThrow()
+    expect(() => auth.checkAccess(now('ann'), 'read', keys('a'))).not.toThrow()
   })
 })
 
@@ -249,7 +251,7 @@ describe('logins', () => {
     auth.enable()
   })
   const logIn = (user: string) =>
-    auth.tokens.issue(auth.logIn({ user, letters: auth.tokens.letters(), index: 1 }))
+    auth.tokens.issue(auth.logIn({ user, tokenPrefix: auth.tokens.generatePrefix(), index: 1 }))
   const userOf = (token: string) => auth.tokens.identify(token, 1)?.user
 
   test('give a token that a new password, deletion and disabling take back', () => {
@@ -265,9 +267,9 @@ describe('logins', () => {
   })
 
   test('that a member reads again after a restart give no tokens', () => {
-    auth.endLoginsUpTo(5)
+    auth.expireLoginsUpTo(5)
     const tokenOf = (index: number) =>
-      auth.tokens.issue(auth.logIn({ user: 'ann', letters: 'x', index }))
+      auth.tokens.issue(auth.logIn({ user: 'ann', tokenPrefix: 'x', index }))
     expect(auth.tokens.identify(tokenOf(5), 1)).toBeUndefined()
     expect(auth.tokens.identify(tokenOf(6), 1)?.user).toBe('ann')
   })
@@ -293,5 +295,5 @@ test('what is kept comes back as it was', () => {
   copy.restore(auth.records())
   expect(copy.records()).toEqual(auth.records())
   expect(copy.isEnabled).toBe(true)
-  expect(() => copy.check(now('ann'), 'read', keys('a', 'c'))).not.toThrow()
+  expect(() => copy.checkAccess(now('ann'), 'read', keys('a', 'c'))).not.toThrow()
 })

@@ -8,8 +8,8 @@ function newTokens() {
   const clock = newManualClock()
   const tokens = new SimpleTokens({ clock, random: systemRandom }, 300)
   const logIn = (user: string, index: number) => {
-    const login = { user, letters: tokens.letters(), index, revision: 7 }
-    tokens.remember(login)
+    const login = { user, tokenPrefix: tokens.generatePrefix(), index, revision: 7 }
+    tokens.register(login)
     return tokens.issue(login)
   }
   return { clock, tokens, logIn, userOf: (token: string) => tokens.identify(token, 9)?.user }
@@ -37,7 +37,7 @@ test.each([
   ['a.b.42', 0],
   ['letters.99999999999999999999', 0],
 ])('%s can be told from index %i on', (token, index) => {
-  expect(newTokens().tokens.knownFrom(token)).toBe(index)
+  expect(newTokens().tokens.requiredIndex(token)).toBe(index)
 })
 
 test('a token lives 300 seconds after its last use', () => {
@@ -70,8 +70,8 @@ test('a user can lose all tokens, and so can all', () => {
   const { tokens, logIn, userOf } = newTokens()
   const anns = [logIn('ann', 1), logIn('ann', 2)]
   const bobs = logIn('bob', 3)
-  tokens.forget('ann')
+  tokens.invalidateUser('ann')
   expect([...anns, bobs].map(userOf)).toEqual([undefined, undefined, 'bob'])
-  tokens.forgetAll()
+  tokens.invalidateAll()
   expect(userOf(bobs)).toBeUndefined()
 })

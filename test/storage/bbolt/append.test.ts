@@ -48,7 +48,7 @@ async function grow(batches: readonly (readonly Item[])[]): Promise<void> {
   await createDatabase('/db', around(0, first), { files, pageSizeBytes })
   const all = [...first]
   for (const [at, batch] of others.entries()) {
-    await appendDatabase('/db', around(at + 1, batch), { files, growing })
+    await appendDatabase('/db', around(at + 1, batch), { files, appendedBucket: growing })
     all.push(...batch)
     expect(await checked('/db', files)).toEqual(contentsOf(around(at + 1, all)))
   }
@@ -98,7 +98,7 @@ test('a bucket that was not there begins with what is added', async () => {
   const files = new FakeFiles({ random: seededRandom(1) })
   await createDatabase('/db', [{ name: 'other', items: [] }], { files })
   const buckets = around(1, itemsOf([{ key: 8, value: 8 }], 0))
-  await appendDatabase('/db', buckets, { files, growing })
+  await appendDatabase('/db', buckets, { files, appendedBucket: growing })
   expect(await checked('/db', files)).toEqual(contentsOf(buckets))
 })
 
@@ -106,7 +106,9 @@ test('keys that are not above those in the file are refused, and nothing changes
   const files = new FakeFiles({ random: seededRandom(1) })
   const buckets = around(1, itemsOf([{ key: 8, value: 8 }], 5))
   await createDatabase('/db', buckets, { files })
-  await expect(appendDatabase('/db', buckets, { files, growing })).rejects.toThrow('rise')
+  await expect(appendDatabase('/db', buckets, { files, appendedBucket: growing })).rejects.toThrow(
+    'rise',
+  )
   expect(await checked('/db', files)).toEqual(contentsOf(buckets))
 })
 
@@ -141,7 +143,8 @@ describe('a power failure', () => {
     let hasFailed = false
     files.powerFailsAfter(step)
     for (const [at, batch] of others.entries()) {
-      const append = () => appendDatabase('/db', around(at + 1, batch), { files, growing })
+      const append = () =>
+        appendDatabase('/db', around(at + 1, batch), { files, appendedBucket: growing })
       const before = contentsOf(around(at, all))
       all.push(...batch)
       const after = contentsOf(around(at + 1, all))
@@ -170,7 +173,10 @@ test('who reads the file meanwhile has one state, however much is added', async 
   const database = await openDatabase(file, { files: realFiles })
   for (let round = 0; round < 20; round++) {
     const items = itemsOf([size, size, size], 50 + 3 * round)
-    await appendDatabase(file, around(round + 1, items), { files: realFiles, growing })
+    await appendDatabase(file, around(round + 1, items), {
+      files: realFiles,
+      appendedBucket: growing,
+    })
   }
   let count = 0
   for await (const leaf of database.leaves('key')) count += leaf.count

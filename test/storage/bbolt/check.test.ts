@@ -4,7 +4,7 @@ import { writeFile } from 'node:fs/promises'
 import { expect, test } from 'vitest'
 import { checkDatabase } from '../../../src/storage/bbolt/check.js'
 import { type Meta, readMeta, writeMeta } from '../../../src/storage/bbolt/meta.js'
-import { pageFlag, writeId, writePageHeader } from '../../../src/storage/bbolt/page.js'
+import { pageFlag, writePageHeader, writePageId } from '../../../src/storage/bbolt/page.js'
 import { openDatabase } from '../../../src/storage/bbolt/reader.js'
 import { planDatabase } from '../../../src/storage/bbolt/writer.js'
 import { files, numbered, readContents, temporaryDir } from './databases.js'
@@ -48,7 +48,7 @@ interface Case {
 const cases: Case[] = [
   {
     what: 'a page with another id',
-    damage: (bytes) => void writeId(bytes, 77, page(3)),
+    damage: (bytes) => void writePageId(bytes, 77, page(3)),
     finding: 'at 3072: page 77, expected page 3',
   },
   {
@@ -78,7 +78,7 @@ const cases: Case[] = [
   },
   {
     what: 'a child outside the file',
-    damage: (bytes) => void writeId(bytes, 10, child(1) + 8),
+    damage: (bytes) => void writePageId(bytes, 10, child(1) + 8),
     finding: 'at 8232: page 10, expected a page from 2 to 9',
   },
   {
@@ -88,17 +88,17 @@ const cases: Case[] = [
   },
   {
     what: 'a child that is a meta page',
-    damage: (bytes) => void writeId(bytes, 1, child(1) + 8),
+    damage: (bytes) => void writePageId(bytes, 1, child(1) + 8),
     finding: 'at 8232: page 1, expected a page from 2 to 9',
   },
   {
     what: 'a branch that is its own child',
-    damage: (bytes) => void writeId(bytes, 8, child(1) + 8),
+    damage: (bytes) => void writePageId(bytes, 8, child(1) + 8),
     finding: 'at 8192: a second use of it, expected page 8 in one place',
   },
   {
     what: 'a page with two parents',
-    damage: (bytes) => void writeId(bytes, 2, child(1) + 8),
+    damage: (bytes) => void writePageId(bytes, 2, child(1) + 8),
     finding: 'at 2048: a second use of it, expected page 2 in one place',
   },
   {
@@ -180,7 +180,7 @@ const cases: Case[] = [
   },
   {
     what: 'a bucket root outside the file',
-    damage: (bytes) => void writeId(bytes, 99, bytes.indexOf('key', page(9)) + 3),
+    damage: (bytes) => void writePageId(bytes, 99, bytes.indexOf('key', page(9)) + 3),
     finding: ': page 99, expected a page from 2 to 9',
   },
 ]
@@ -202,8 +202,8 @@ for (const { what, damage, finding, isReadable } of cases) {
 test('the check goes on behind the damage and lists each', async () => {
   await using place = await temporaryDir()
   const bytes = await sound()
-  writeId(bytes, 70, page(3))
-  writeId(bytes, 71, page(5))
+  writePageId(bytes, 70, page(3))
+  writePageId(bytes, 71, page(5))
   await writeFile(place.file('db'), bytes)
   const { findings, findingCount } = await checkDatabase(place.file('db'), { files })
   expect(findings.map(({ offset, found }) => [offset, found])).toEqual([
@@ -216,7 +216,7 @@ test('the check goes on behind the damage and lists each', async () => {
 test('what stands before the damage is read before the reader refuses', async () => {
   await using place = await temporaryDir()
   const bytes = await sound()
-  writeId(bytes, 70, page(4))
+  writePageId(bytes, 70, page(4))
   await writeFile(place.file('db'), bytes)
   const database = await openDatabase(place.file('db'), { files })
   const leaves = database.leaves('key')
@@ -328,7 +328,7 @@ function withFreelist(bytes: Buffer, free: readonly number[], isLong: boolean): 
   const count = isLong ? 0xffff : free.length
   writePageHeader(freelist, { id: 12, flags: pageFlag.freelist, count, overflow: 0 })
   for (const [at, id] of (isLong ? [free.length, ...free] : free).entries()) {
-    writeId(freelist, id, 16 + 8 * at)
+    writePageId(freelist, id, 16 + 8 * at)
   }
   return withMeta(Buffer.concat([bytes, added]), { freelist: 12, highWaterMark: 13 })
 }

@@ -70,7 +70,7 @@ describeWithEtcd('etcd and databases written here', () => {
     let added = 1
     for (const count of [1, 1, 2, 500, 1, 1000, 3, 700, 1]) {
       const buckets = [bucketOf(added, added + count), marker]
-      await appendDatabase(file, buckets, { files, growing: 'a' })
+      await appendDatabase(file, buckets, { files, appendedBucket: 'a' })
       added += count
       const status = await etcdctlStatus(file)
       expect(status).toMatchObject({ ...expectedStatus([bucketOf(0, added), marker]), revision: 7 })

@@ -2,7 +2,7 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import {
-  PageIds,
+  PageIdAllocator,
   type PlannedPage,
   type PlannedTree,
   TreeLayout,
@@ -10,7 +10,7 @@ import {
 
 function layOut(sizes: readonly [key: number, value: number][], pageSizeBytes = 1024) {
   const pages: PlannedPage[] = []
-  const ids = new PageIds()
+  const ids = new PageIdAllocator()
   const layout = new TreeLayout(pageSizeBytes, ids, (page) => pages.push(page))
   for (const [key, value] of sizes) layout.add(key, value)
   const tree: PlannedTree = layout.end({ mayInline: true })

@@ -45,7 +45,7 @@ function streamed({ name, items }: Bucket): BucketStream {
 /** Written anew from the leaves of another file, with pages of 4096 bytes. */
 async function copied(source: string, target: string): Promise<Buffer> {
   await using database = await openDatabase(source, { files })
-  const buckets = database.bucketNames.map((name) => ({ name, batches: database.passing(name) }))
+  const buckets = database.bucketNames.map((name) => ({ name, batches: database.scanLeaves(name) }))
   await createDatabase(target, buckets, { files })
   return readFile(target)
 }

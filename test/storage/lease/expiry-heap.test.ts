@@ -20,8 +20,8 @@ test('whatever was added, moved and removed, the earliest lease is due first', (
         }
         const earliest = Math.min(...dues.values())
         expect(heap.size).toBe(dues.size)
-        expect(heap.due(earliest - 1)).toBeUndefined()
-        if (dues.size > 0) expect(dues.get(heap.due(earliest) ?? -1n)).toBe(earliest)
+        expect(heap.peekDue(earliest - 1)).toBeUndefined()
+        if (dues.size > 0) expect(dues.get(heap.peekDue(earliest) ?? -1n)).toBe(earliest)
       }
     }),
   )

@@ -101,23 +101,23 @@ test('an expired lease is reported once, and again when nobody revoked it', () =
   lessor.grant(1n, 5)
   lessor.grant(2n, 6)
   pass(4.999)
-  expect(lessor.expired()).toEqual([])
+  expect(lessor.takeExpired()).toEqual([])
   pass(0.001)
-  expect(lessor.expired()).toEqual([1n])
+  expect(lessor.takeExpired()).toEqual([1n])
   pass(1)
-  expect(lessor.expired()).toEqual([2n])
+  expect(lessor.takeExpired()).toEqual([2n])
   lessor.revoke(2n)
   pass(5.999)
-  expect(lessor.expired()).toEqual([])
+  expect(lessor.takeExpired()).toEqual([])
   pass(0.001)
-  expect(lessor.expired()).toEqual([1n])
+  expect(lessor.takeExpired()).toEqual([1n])
 })
 
 test('a check reports at most 500 leases', () => {
   const { lessor, pass } = started()
   for (let id = 1n; id <= 1200n; id++) lessor.grant(id, 5)
   pass(5)
-  expect([1, 2, 3, 4].map(() => lessor.expired().length)).toEqual([500, 500, 200, 0])
+  expect([1, 2, 3, 4].map(() => lessor.takeExpired().length)).toEqual([500, 500, 200, 0])
 })
 
 test('a renewal starts the time anew and answers with the TTL of a lease that exists', async () => {
@@ -126,7 +126,7 @@ test('a renewal starts the time anew and answers with the TTL of a lease that ex
   pass(9)
   expect(await lessor.renew(1n)).toBe(10)
   pass(9)
-  expect([lessor.expired(), lessor.timeToLive(1n)?.remainingSeconds]).toEqual([[], 1])
+  expect([lessor.takeExpired(), lessor.timeToLive(1n)?.remainingSeconds]).toEqual([[], 1])
   expect(await lessor.renew(2n)).toBeUndefined()
 })
 
@@ -157,7 +157,7 @@ test('nothing expires unless this member is primary', () => {
   const { lessor, pass } = started({ primary: false })
   lessor.grant(1n, 5)
   pass(1000)
-  expect([lessor.expired(), lessor.timeToLive(1n)?.remainingSeconds]).toEqual([
+  expect([lessor.takeExpired(), lessor.timeToLive(1n)?.remainingSeconds]).toEqual([
     [],
     9_223_372_036, // forever, in etcd's words
   ])
@@ -165,7 +165,7 @@ test('nothing expires unless this member is primary', () => {
   expect(lessor.timeToLive(1n)?.remainingSeconds).toBe(6) // the full TTL and the extension
   pass(6)
   lessor.demote()
-  expect(lessor.expired()).toEqual([])
+  expect(lessor.takeExpired()).toEqual([])
   expect(lessor.leases()).toEqual([1n])
 })
 
@@ -177,7 +177,8 @@ test('a new primary spreads a thousand leases that would expire together', () =>
   for (let second = 10; second < 15; second++) {
     clock.time = second * 1000
     let count = 0
-    for (let some = lessor.expired().length; some > 0; some = lessor.expired().length) count += some
+    for (let some = lessor.takeExpired().length; some > 0; some = lessor.takeExpired().length)
+      count += some
     perSecond.push(count)
   }
   expect(perSecond).toEqual([750, 750, 750, 750, 0])
@@ -188,7 +189,7 @@ test('fewer leases than that keep their time', () => {
   for (let id = 1n; id <= 999n; id++) lessor.grant(id, 10)
   lessor.promote(0)
   pass(10)
-  expect([lessor.expired().length, lessor.expired().length]).toEqual([500, 499])
+  expect([lessor.takeExpired().length, lessor.takeExpired().length]).toEqual([500, 499])
 })
 
 test('long leases are checkpointed every five minutes; a new primary goes on from there', () => {
@@ -196,12 +197,12 @@ test('long leases are checkpointed every five minutes; a new primary goes on fro
   lessor.grant(1n, 300) // not long enough
   lessor.grant(2n, 3600)
   pass(299.9)
-  expect(lessor.dueCheckpoints()).toEqual([])
+  expect(lessor.takeDueCheckpoints()).toEqual([])
   pass(0.1)
-  const [due, ...others] = lessor.dueCheckpoints()
+  const [due, ...others] = lessor.takeDueCheckpoints()
   expect([due, others]).toEqual([{ id: 2n, remainingTtlSeconds: 3300 }, []])
   if (due !== undefined) lessor.checkpoint(due)
-  expect(lessor.dueCheckpoints()).toEqual([])
+  expect(lessor.takeDueCheckpoints()).toEqual([])
   expect(lessor.records()).toEqual([
     { id: 1n, ttlSeconds: 300, remainingTtlSeconds: 0 },
     { id: 2n, ttlSeconds: 3600, remainingTtlSeconds: 3300 },
@@ -211,27 +212,27 @@ test('long leases are checkpointed every five minutes; a new primary goes on fro
   lessor.promote(1000)
   expect(lessor.timeToLive(2n)?.remainingSeconds).toBe(3301)
   pass(300)
-  expect(lessor.dueCheckpoints()).toEqual([{ id: 2n, remainingTtlSeconds: 3001 }])
+  expect(lessor.takeDueCheckpoints()).toEqual([{ id: 2n, remainingTtlSeconds: 3001 }])
 })
 
 test('a renewal forgets the checkpoint', async () => {
   const { lessor } = started()
   lessor.grant(1n, 3600)
   lessor.checkpoint({ id: 1n, remainingTtlSeconds: 1000 })
-  expect(lessor.takeBack(1n)).toEqual({ id: 1n, remainingTtlSeconds: 0 })
+  expect(lessor.prepareCheckpointReset(1n)).toEqual({ id: 1n, remainingTtlSeconds: 0 })
   expect(await lessor.renew(1n)).toBe(3600)
   expect(lessor.timeToLive(1n)?.remainingSeconds).toBe(3600)
-  expect(lessor.takeBack(1n)).toBeUndefined()
+  expect(lessor.prepareCheckpointReset(1n)).toBeUndefined()
 })
 
 test('an expired lease keeps its checkpoint, whoever asks for a renewal', () => {
   const { lessor, pass } = started()
   lessor.grant(1n, 3600)
   pass(300)
-  for (const due of lessor.dueCheckpoints()) lessor.checkpoint(due)
-  expect(lessor.takeBack(1n)).toBeDefined()
+  for (const due of lessor.takeDueCheckpoints()) lessor.checkpoint(due)
+  expect(lessor.prepareCheckpointReset(1n)).toBeDefined()
   pass(3300)
-  expect(lessor.takeBack(1n)).toBeUndefined()
+  expect(lessor.prepareCheckpointReset(1n)).toBeUndefined()
   lessor.demote()
   lessor.promote(0)
   expect(lessor.timeToLive(1n)?.remainingSeconds).toBe(3300)
@@ -241,8 +242,8 @@ test('a renewal takes back a checkpoint that is on its way', async () => {
   const { lessor, pass } = started()
   lessor.grant(1n, 3600)
   pass(300)
-  const [late] = lessor.dueCheckpoints()
-  const forgotten = lessor.takeBack(1n)
+  const [late] = lessor.takeDueCheckpoints()
+  const forgotten = lessor.prepareCheckpointReset(1n)
   expect([late, forgotten]).toEqual([
     { id: 1n, remainingTtlSeconds: 3300 },
     { id: 1n, remainingTtlSeconds: 0 },
@@ -259,13 +260,13 @@ test('while a renewal takes back a checkpoint, no other is due', () => {
   const { lessor, pass } = started()
   lessor.grant(1n, 3600)
   pass(300)
-  for (const due of lessor.dueCheckpoints()) lessor.checkpoint(due)
+  for (const due of lessor.takeDueCheckpoints()) lessor.checkpoint(due)
   pass(299)
-  expect(lessor.takeBack(1n)).toBeDefined()
+  expect(lessor.prepareCheckpointReset(1n)).toBeDefined()
   pass(1)
-  expect(lessor.dueCheckpoints()).toEqual([])
+  expect(lessor.takeDueCheckpoints()).toEqual([])
   pass(299)
-  expect(lessor.dueCheckpoints()).toEqual([{ id: 1n, remainingTtlSeconds: 2701 }])
+  expect(lessor.takeDueCheckpoints()).toEqual([{ id: 1n, remainingTtlSeconds: 2701 }])
 })
 
 test('after a restart leases have their full TTL, or what a checkpoint left, and their keys', () => {
@@ -281,7 +282,7 @@ test('after a restart leases have their full TTL, or what a checkpoint left, and
   expect(lessor.leases()).toEqual([3n, 2n, 1n])
   expect([1n, 2n, 3n].map((id) => lessor.timeToLive(id)?.remainingSeconds)).toEqual([60, 40, 2])
   pass(60)
-  expect(lessor.expired()).toEqual([3n, 2n, 1n])
+  expect(lessor.takeExpired()).toEqual([3n, 2n, 1n])
   lessor.revoke(1n)
   expect(deletions).toEqual([['key']])
 })

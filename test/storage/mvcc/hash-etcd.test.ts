@@ -49,7 +49,9 @@ const value = fc.oneof(
 )
 const put = fc.record({
   kind: fc.constant('put' as const),
-  ...{ key, value, lease: fc.constantFrom(...leases) },
+  key,
+  value,
+  lease: fc.constantFrom(...leases),
 })
 const remove = fc.record({
   kind: fc.constant('delete' as const),

@@ -120,10 +120,10 @@ test('a compaction that overtakes another leaves no hash, nor does one resumed b
     bucketRecord(encodeRevision(main, sub, tombstone), encoded),
   )
   const restarted = new Store()
-  const restoring = restarted.restoring({ source: 'db', scheduledCompactRevision: 3 })
+  const restoring = restarted.beginRestore({ source: 'db', scheduledCompactRevision: 3 })
   // The member before was stopped when it had removed the first record.
   for (const record of records.slice(1)) restoring.add(record)
-  restoring.finish()
+  restoring.commit()
   finish(restarted)
   expect(restarted.finishedCompactRevision).toBe(3)
   expect(restarted.compactionHashes()).toEqual([])

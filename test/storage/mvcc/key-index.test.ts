@@ -1,9 +1,9 @@
 // The lives of one key: what a read finds at each revision, and what compactions leave.
 import { expect, test } from 'vitest'
-import { KeyIndex, Stored } from '../../../src/storage/mvcc/key-index.js'
-import { Block } from '../../../src/storage/mvcc/slab.js'
+import { KeyIndex, StoredRecord } from '../../../src/storage/mvcc/key-index.js'
+import { SlabBlock } from '../../../src/storage/mvcc/slab.js'
 
-const nowhere = { block: new Block(0), offset: 0, size: 0 }
+const nowhere = { block: new SlabBlock(0), offset: 0, size: 0 }
 
 /** `put@2 delete@6` and so on, as text: "2 4 6x 9". */
 function indexOf(text: string): KeyIndex {
@@ -12,7 +12,7 @@ function indexOf(text: string): KeyIndex {
     const tombstone = word.endsWith('x')
     const [main = '', sub = '0'] = word.replace('x', '').split('.')
     const revision = { main: Number(main), sub: Number(sub) }
-    index.append(new Stored({ index, ...revision, tombstone }, nowhere))
+    index.append(new StoredRecord({ index, ...revision, tombstone }, nowhere))
   }
   return index
 }

@@ -3,13 +3,13 @@ import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { KeyValue } from '../../../src/protocol/etcd/gen/kv.js'
 import {
-  createRevisionOf,
+  decodeCreateRevision,
+  decodeLeaseId,
+  decodeVersion,
   keyFieldSize,
   keyValueSize,
-  leaseOf,
   parseKeyValue,
   valueBounds,
-  versionOf,
   writeKeyValue,
 } from '../../../src/storage/mvcc/key-value.js'
 
@@ -24,7 +24,7 @@ const keyValue = fc.record({
   value: fc.uint8Array({ maxLength: 200 }).map((bytes) => Buffer.from(bytes)),
   fields: fc.record({
     createRevision: revision,
-    mod: revision,
+    modRevision: revision,
     version: revision,
     lease: fc.oneof(fc.constantFrom(0n, 1n, -1n, 127n, 128n), int64),
   }),
@@ -44,7 +44,7 @@ test('a pair is written as the generated codec writes it, and read back', () => 
       const expected = KeyValue.encode({
         key: pair.key,
         create_revision: String(pair.fields.createRevision),
-        mod_revision: String(pair.fields.mod),
+        mod_revision: String(pair.fields.modRevision),
         version: String(pair.fields.version),
         value: pair.value,
         lease: pair.fields.lease.toString(),
@@ -57,8 +57,8 @@ test('a pair is written as the generated codec writes it, and read back', () => 
       const rest = { bytes, start: keyFieldSize(pair.key.length), end: bytes.length }
       expect(bytes.subarray(...valueBounds(rest)).equals(pair.value)).toBe(true)
       const { createRevision, version, lease } = pair.fields
-      expect(createRevisionOf(rest)).toBe(createRevision)
-      expect([versionOf(rest), leaseOf(rest)]).toEqual([version, lease])
+      expect(decodeCreateRevision(rest)).toBe(createRevision)
+      expect([decodeVersion(rest), decodeLeaseId(rest)]).toEqual([version, lease])
     }),
   )
 })

@@ -36,9 +36,9 @@ function tombstone(main: number, sub: number, key: string): BucketRecord {
 
 function restored(records: BucketRecord[], options: Partial<RestoreOptions> = {}): Store {
   const store = new Store()
-  const restoring = store.restoring({ source: 'db', ...options })
+  const restoring = store.beginRestore({ source: 'db', ...options })
   for (const one of records) restoring.add(one)
-  restoring.finish()
+  restoring.commit()
   return store
 }
 
@@ -148,7 +148,7 @@ test.each([
   ['a tombstone with a value', withKey(encodeRevision(5, 0, true), record(5, 0, { key: 'c' }))],
 ])('%s is refused, and the store stays as it was', (_, bad) => {
   const store = restored(history)
-  const restoring = store.restoring({ source: '/data/member/snap/db' })
+  const restoring = store.beginRestore({ source: '/data/member/snap/db' })
   for (const one of history) restoring.add(one)
   expect(() => restoring.add(bad)).toThrow(CorruptionError)
   expect(() => restoring.add(bad)).toThrow('/data/member/snap/db')

@@ -1,7 +1,7 @@
 // The store's rules, one by one, and all of them at once against a model.
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { Store, type Stored } from '../../../src/storage/mvcc/store.js'
+import { Store, type StoredRecord } from '../../../src/storage/mvcc/store.js'
 import { encodeRevision } from '../../../src/storage/schema.js'
 import { bytes } from '../../support/bytes.js'
 import { codeOf } from '../../support/error-code.js'
@@ -11,14 +11,14 @@ import { randomWrite } from './random-write.js'
 
 const maybeBytes = (text: string | undefined) => (text === undefined ? undefined : bytes(text))
 
-function put(store: Store, key: string, value: string, lease = 0n): Stored {
+function put(store: Store, key: string, value: string, lease = 0n): StoredRecord {
   const txn = store.begin()
   const stored = txn.put(bytes(key), bytes(value), lease)
   txn.end()
   return stored
 }
 
-function remove(store: Store, key: string, end?: string): Stored[] {
+function remove(store: Store, key: string, end?: string): StoredRecord[] {
   const txn = store.begin()
   const deleted = txn.deleteRange(bytes(key), maybeBytes(end))
   txn.end()
@@ -30,14 +30,22 @@ function compactAll(store: Store, revision: number): void {
   for (const _ of store.compactionSteps()) void _
 }
 
-const facts = ({ key, value, main, createRevision, version, lease }: Stored) => ({
+const facts = ({ key, value, main, createRevision, version, lease }: StoredRecord) => ({
   key: key.toString('latin1'),
   value: value.toString('latin1'),
-  ...{ main, createRevision, version, lease },
+  main,
+  createRevision,
+  version,
+  lease,
 })
 
 const modelFacts = ({ key, value, main, createRevision, version, lease }: Version) => ({
-  ...{ key, value, main, createRevision, version, lease },
+  key,
+  value,
+  main,
+  createRevision,
+  version,
+  lease,
 })
 
 test('a fresh store is at revision 1 and the first write makes 2', () => {
@@ -67,9 +75,9 @@ test('all changes of a transaction share one revision and count their sub-revisi
   const store = new Store()
   for (const key of ['c', 'a', 'b']) put(store, key, 'x')
   const txn = store.begin()
-  expect([txn.changed, txn.revision]).toEqual([false, 4])
+  expect([txn.hasChanges, txn.revision]).toEqual([false, 4])
   txn.put(bytes('d'), bytes('1'), 0n)
-  expect([txn.changed, txn.revision]).toEqual([true, 5])
+  expect([txn.hasChanges, txn.revision]).toEqual([true, 5])
   expect(txn.range(bytes('a'), bytes('z')).items.map((item) => item.keyText)).toEqual(
     ['a', 'b', 'c', 'd'], // reads see own writes
   )
@@ -246,7 +254,7 @@ function run(store: Store, writes: readonly Write[]): void {
 /** A new store from what a checkpoint of the old one would hold. */
 function restarted(store: Store): Store {
   const next = new Store()
-  const restoring = next.restoring({
+  const restoring = next.beginRestore({
     source: 'db',
     scheduledCompactRevision: store.scheduledCompactRevision,
     finishedCompactRevision: store.finishedCompactRevision,
@@ -255,7 +263,7 @@ function restarted(store: Store): Store {
     const { main, sub, tombstone, encoded: value } = record
     restoring.add(bucketRecord(encodeRevision(main, sub, tombstone), value))
   }
-  restoring.finish()
+  restoring.commit()
   return next
 }
 

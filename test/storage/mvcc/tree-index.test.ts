@@ -1,16 +1,16 @@
 // The key tree against a sorted list.
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { KeyIndex, Stored } from '../../../src/storage/mvcc/key-index.js'
-import { Block } from '../../../src/storage/mvcc/slab.js'
+import { KeyIndex, StoredRecord } from '../../../src/storage/mvcc/key-index.js'
+import { SlabBlock } from '../../../src/storage/mvcc/slab.js'
 import { openEnd, TreeIndex } from '../../../src/storage/mvcc/tree-index.js'
 
-const nowhere = { block: new Block(0), offset: 0, size: 0 }
+const nowhere = { block: new SlabBlock(0), offset: 0, size: 0 }
 let revision = 1
 
 function change(index: KeyIndex, tombstone: boolean): void {
   const rest = { sub: 0, tombstone }
-  index.append(new Stored({ index, main: revision++, ...rest }, nowhere))
+  index.append(new StoredRecord({ index, main: revision++, ...rest }, nowhere))
 }
 
 function inserted(tree: TreeIndex, key: string): void {
@@ -26,7 +26,7 @@ function restored(tree: TreeIndex, keys: readonly string[], all: Map<string, boo
     change(index, index.isLive)
     all.set(key, index.isLive)
   }
-  tree.countLive()
+  tree.recountLive()
 }
 
 function deleted(tree: TreeIndex, key: string): void {
@@ -53,7 +53,7 @@ function check(tree: TreeIndex, all: Map<string, boolean>): void {
     for (const end of bounds) {
       const within = sorted.filter((key) => key >= start && key < end)
       expect(keysIn(tree, start, end)).toEqual(within)
-      expect(tree.liveIn(start, end)).toBe(within.filter((key) => all.get(key)).length)
+      expect(tree.countLiveIn(start, end)).toBe(within.filter((key) => all.get(key)).length)
     }
   }
   expect(sorted.map((key) => tree.get(key)?.key)).toEqual(sorted)

@@ -103,7 +103,11 @@ class Checker {
     const startRevision = asked.start === undefined ? 0 : Math.max(0, revision + asked.start)
     const { key: from, end: to, prevKv, filters } = asked
     const found = this.streams[at]?.create({
-      ...{ key: bytes(from), end: maybeBytes(to), startRevision, prevKv, filters },
+      key: bytes(from),
+      end: maybeBytes(to),
+      startRevision,
+      prevKv,
+      filters,
     })
     const start = startRevision === 0 ? revision + 1 : startRevision
     const id = found?.watchId ?? -1n

@@ -405,7 +405,7 @@ test('a long history is left to a round that serves all who wait, a short one is
   const hub = new WatchHub(new Store())
   const { store } = hub
   let asked = 0
-  hub.onBehind(() => asked++)
+  hub.onSyncNeeded(() => asked++)
   for (let i = 0; i < 200; i++) put(store, 'a', String(i))
   const create = (startRevision: number) => {
     const stream = new WatchStream(hub)
@@ -580,7 +580,7 @@ test('who waits for a stream is woken once for all that one turn has to tell', a
   for (const [at, stream] of streams.entries()) {
     stream.create({ key: bytes('a') })
     taken(stream)
-    stream.whenFilled(() => woken.push(`${at}: ${told(stream).join(', ')}`))
+    stream.onceReadable(() => woken.push(`${at}: ${told(stream).join(', ')}`))
   }
   put(store, 'a', '1')
   put(store, 'a', '2')
@@ -589,9 +589,9 @@ test('who waits for a stream is woken once for all that one turn has to tell', a
   expect(woken).toEqual(['0: 0 @2 a=1, 0 @3 a=2', '1: 0 @2 a=1, 0 @3 a=2'])
   put(store, 'a', '3') // nobody waits now
 
-  streams[0]?.whenFilled(() => woken.push('is filled'))
+  streams[0]?.onceReadable(() => woken.push('is filled'))
   streams[1]?.close()
-  streams[1]?.whenFilled(() => woken.push('never will be'))
+  streams[1]?.onceReadable(() => woken.push('never will be'))
   await Promise.resolve()
   expect(woken.slice(2)).toEqual(['is filled', 'never will be'])
 })
@@ -600,7 +600,7 @@ test('whoever floods a stream with requests is told to wait', async () => {
   const stream = new WatchStream(new WatchHub(new Store()))
   let isAdmitted = false
   for (let i = 0; i < 1024; i++) stream.create({ key: bytes('a') })
-  const waiting = stream.whenRoom().then(() => {
+  const waiting = stream.waitForCapacity().then(() => {
     isAdmitted = true
   })
   await Promise.resolve()

@@ -7,7 +7,7 @@ import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import type { Entry, HardState } from '../../../src/protocol/etcd/gen/raft.js'
 import { DataDirError, NoSpaceError, WalBrokenError } from '../../../src/storage/errors.js'
-import { createWal, openWal, type Wal } from '../../../src/storage/wal/writer.js'
+import { createWal, openWal, type Wal } from '../../../src/storage/wal/open.js'
 import { PowerFailure, seededRandom } from '../../support/fake-files.js'
 import { type Disk, dir, emptyDisk, entry, metadata, origin } from './small-log.js'
 

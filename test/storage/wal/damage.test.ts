@@ -5,8 +5,8 @@
 import { beforeAll, describe, expect, test } from 'vitest'
 import { Entry } from '../../../src/protocol/etcd/gen/raft.js'
 import { CorruptionError } from '../../../src/storage/errors.js'
-import { readLog, walSnapshots } from '../../../src/storage/wal/reader.js'
-import { openWal } from '../../../src/storage/wal/writer.js'
+import { openWal } from '../../../src/storage/wal/open.js'
+import { readWal, readWalSnapshots } from '../../../src/storage/wal/reader.js'
 import {
   dir,
   emptyDisk,
@@ -41,7 +41,7 @@ async function outcomeOf(content: Buffer): Promise<Outcome> {
   const disk = await emptyDisk()
   await plant(disk, firstFile, content)
   try {
-    const log = await readLog(dir, origin, disk.options)
+    const log = await readWal(dir, origin, disk.options)
     // Whatever the damage, what is returned was written.
     expect(log.entries.every((found, at) => isSame(found, entries[at]))).toBe(true)
     const kind = log.end.torn === undefined ? 'clean' : 'torn'
@@ -214,6 +214,6 @@ test('a committed entry that is missing is no torn tail', async () => {
 test('the snapshot list of a torn log is read without repairing it', async () => {
   const disk = await emptyDisk()
   await plant(disk, firstFile, sound.subarray(0, usedBytes - 3))
-  expect(await walSnapshots(dir, disk.options)).toEqual([origin])
+  expect(await readWalSnapshots(dir, disk.options)).toEqual([origin])
   expect(await disk.files.list(dir)).toEqual([firstName])
 })

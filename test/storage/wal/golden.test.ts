@@ -3,8 +3,8 @@
 import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { ConfChange, ConfState } from '../../../src/protocol/etcd/gen/raft.js'
-import { walSnapshots } from '../../../src/storage/wal/reader.js'
-import { createWal, openWal } from '../../../src/storage/wal/writer.js'
+import { createWal, openWal } from '../../../src/storage/wal/open.js'
+import { readWalSnapshots } from '../../../src/storage/wal/reader.js'
 import { dir, emptyDisk, firstFile, metadata } from './small-log.js'
 
 const golden = Buffer.from(
@@ -30,7 +30,7 @@ test('the log of a restored member equals the one that etcdutl writes', async ()
   expect(content.subarray(0, 288).toString('hex')).toBe(golden.toString('hex'))
   expect(content.subarray(288).every((byte) => byte === 0)).toBe(true)
 
-  expect(await walSnapshots(dir, options)).toMatchObject([
+  expect(await readWalSnapshots(dir, options)).toMatchObject([
     { index: 0, term: 0 },
     { index: 1, term: 1, confState },
   ])

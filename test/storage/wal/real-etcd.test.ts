@@ -8,10 +8,10 @@ import { InternalRaftRequest } from '../../../src/protocol/etcd/gen/raft_interna
 import { Metadata, SnapshotRecord } from '../../../src/protocol/etcd/gen/wal.js'
 import { encodeMember } from '../../../src/storage/schema.js'
 import { readNewestSnapFile, writeSnapFile } from '../../../src/storage/snap-file.js'
-import { readLog, walSnapshots } from '../../../src/storage/wal/reader.js'
+import { createWal, openWal } from '../../../src/storage/wal/open.js'
+import { readWal, readWalSnapshots } from '../../../src/storage/wal/reader.js'
 import { RecordType, RecordWriter } from '../../../src/storage/wal/record.js'
 import { scanSegment } from '../../../src/storage/wal/scan.js'
-import { createWal, openWal } from '../../../src/storage/wal/writer.js'
 import { describeWithEtcd, type RealEtcd, startRealEtcd } from '../../support/real-etcd.js'
 import { metadata, origin } from './small-log.js'
 
@@ -33,15 +33,15 @@ async function encodedAnew(file: string): Promise<{ again: Buffer; used: Buffer;
   const handle = await systemFiles.open(file, 'read')
   const frames = new RecordWriter(0)
   let count = 1
-  frames.checksum()
+  frames.addChecksum()
   const end = await scanSegment({ handle, file, isLast: true }, 0, ({ type, data }) => {
     count++
-    if (type === RecordType.entry) frames.entry(Entry.decode(data))
-    if (type === RecordType.state) frames.state(HardState.decode(data))
-    if (type === RecordType.snapshot) frames.snapshot(SnapshotRecord.decode(data))
+    if (type === RecordType.entry) frames.addEntry(Entry.decode(data))
+    if (type === RecordType.state) frames.addState(HardState.decode(data))
+    if (type === RecordType.snapshot) frames.addSnapshot(SnapshotRecord.decode(data))
     if (type === RecordType.metadata) {
       const { NodeID, ClusterID } = Metadata.decode(data)
-      frames.metadata({ nodeId: NodeID, clusterId: ClusterID })
+      frames.addMetadata({ nodeId: NodeID, clusterId: ClusterID })
     }
   })
   await handle.close()
@@ -61,12 +61,12 @@ describeWithEtcd('a real etcd', () => {
     expect(count).toBeGreaterThan(25)
     expect(again.equals(used)).toBe(true)
 
-    const log = await readLog(walDir, origin, options)
+    const log = await readWal(walDir, origin, options)
     expect(log.entries.map(({ Index }) => Index)).toEqual(log.entries.map((_, at) => at + 1))
     const puts = log.entries.flatMap((entry) => putOf(entry))
     expect(puts).toEqual(Array.from({ length: 20 }, (_, at) => `key${at}=${1 + at * 100}`))
 
-    const positions = await walSnapshots(walDir, options)
+    const positions = await readWalSnapshots(walDir, options)
     expect(positions.length).toBeGreaterThan(2)
     const usable = (at: { index: number }) => positions.some(({ index }) => index === at.index)
     const snap = await readNewestSnapFile(inData(etcd, 'snap'), usable, options)

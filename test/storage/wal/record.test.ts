@@ -5,7 +5,7 @@ import { expect, test } from 'vitest'
 import { Entry, HardState } from '../../../src/protocol/etcd/gen/raft.js'
 import { Record } from '../../../src/protocol/etcd/gen/wal.js'
 import { crc32c } from '../../../src/storage/crc32c.js'
-import { decodeRecord, frameHead, RecordWriter } from '../../../src/storage/wal/record.js'
+import { decodeRecord, RecordWriter, readFrameHeader } from '../../../src/storage/wal/record.js'
 
 const safe = fc.oneof(
   fc.nat(300),
@@ -42,7 +42,7 @@ test('an entry is encoded as the generated codec does it, and its frame is align
   fc.assert(
     fc.property(entryArb, fc.nat(0xffffffff), (entry, crc) => {
       const frames = new RecordWriter(crc)
-      frames.entry(entry)
+      frames.addEntry(entry)
       expect(frames.bytes).toEqual(expectedFrame(2, Entry.encode(entry).finish(), crc))
       expect(frames.length % 8).toBe(0)
     }),
@@ -53,7 +53,7 @@ test('a state is encoded as the generated codec does it', () => {
   fc.assert(
     fc.property(stateArb, fc.nat(0xffffffff), (state, crc) => {
       const frames = new RecordWriter(crc)
-      frames.state(state)
+      frames.addState(state)
       expect(frames.bytes).toEqual(expectedFrame(3, HardState.encode(state).finish(), crc))
     }),
   )
@@ -65,7 +65,7 @@ test('frames follow each other in one buffer, however large, and each checksum c
   let crc = 0
   for (let index = 1; index <= 40; index++) {
     const entry: Entry = { Type: 0, Term: 2, Index: index, Data: Buffer.alloc(index * 200, index) }
-    frames.entry(entry)
+    frames.addEntry(entry)
     const data = Entry.encode(entry).finish()
     parts.push(expectedFrame(2, data, crc))
     crc = crc32c(data, crc)
@@ -79,16 +79,16 @@ test('frames follow each other in one buffer, however large, and each checksum c
 test('an index that is no safe integer is refused', () => {
   const frames = new RecordWriter(0)
   const entry: Entry = { Type: 0, Term: 1, Index: 2 ** 53 }
-  expect(() => frames.entry(entry)).toThrow('9007199254740992')
+  expect(() => frames.addEntry(entry)).toThrow('9007199254740992')
 })
 
 test('a record reads back, its data being a view', () => {
   fc.assert(
     fc.property(entryArb, (entry) => {
       const frames = new RecordWriter(0)
-      frames.entry(entry)
+      frames.addEntry(entry)
       const bytes = Buffer.from(frames.bytes)
-      const head = frameHead(bytes, 0)
+      const head = readFrameHeader(bytes, 0)
       const record = decodeRecord(bytes, 8, 8 + (head?.recordBytes ?? 0))
       expect(record).toMatchObject({ type: 2, crc: frames.crc })
       expect(record?.data.buffer).toBe(bytes.buffer)

@@ -1,6 +1,6 @@
 // What a leader replaced must not come back after a restart, wherever a snapshot stands in the log.
 import { expect, test } from 'vitest'
-import { createWal, openWal } from '../../../src/storage/wal/writer.js'
+import { createWal, openWal } from '../../../src/storage/wal/open.js'
 import { type Disk, dir, emptyDisk, entries, entry, metadata, state } from './small-log.js'
 
 async function read({ options }: Disk, from: { index: number; term: number }) {

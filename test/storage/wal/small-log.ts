@@ -2,9 +2,9 @@
 
 import { silentLog } from '../../../src/platform/log.js'
 import type { Entry, HardState } from '../../../src/protocol/etcd/gen/raft.js'
-import { frameHead } from '../../../src/storage/wal/record.js'
+import { createWal } from '../../../src/storage/wal/open.js'
+import { readFrameHeader } from '../../../src/storage/wal/record.js'
 import type { WalOptions } from '../../../src/storage/wal/segment.js'
-import { createWal } from '../../../src/storage/wal/writer.js'
 import { FakeFiles, seededRandom } from '../../support/fake-files.js'
 
 export const dir = '/data/member/wal'
@@ -70,7 +70,7 @@ export function framesOf(content: Buffer): Frame[] {
   const frames: Frame[] = []
   let offset = 0
   for (;;) {
-    const head = frameHead(content, offset)
+    const head = readFrameHeader(content, offset)
     if (head === undefined) return frames
     const end = offset + 8 + head.recordBytes + head.padBytes
     frames.push({ offset, ...head, end })

@@ -11,23 +11,28 @@ import {
   CommandError,
   defineCommand,
   UsageError,
-} from '../../framework/context.js'
-import type { Declaration } from '../../framework/parse.js'
-import { checkRangeFlags, keyRange, type RangeWords, withRange } from '../../framework/ranges.js'
+} from '../../framework/command.js'
+import type { ArgsDeclaration } from '../../framework/parse.js'
+import {
+  checkRangeFlags,
+  declareRangeArgs,
+  keyRangeFromArgs,
+  type RangeFlags,
+} from '../../framework/range-flags.js'
 import type { Column } from '../../output/column.js'
 
-export interface PermissionQuestion {
+export interface PermissionQuery {
   operation: 'read' | 'write'
   range: KeyRange
 }
 
-export const questionWords = <Flags>(command: Declaration<Flags>) =>
-  withRange(command.argument('<read|write>'))
+export const declarePermissionArgs = <Flags>(command: ArgsDeclaration<Flags>) =>
+  declareRangeArgs(command.argument('<read|write>'))
 
 /** The options of `auth can-i`, and of others that ask who may do what. */
-export const permissionQuestion =
+export const permissionQueryParser =
   (command: string) =>
-  (flags: RangeWords, args: readonly string[]): PermissionQuestion => {
+  (flags: RangeFlags, args: readonly string[]): PermissionQuery => {
     checkRangeFlags(flags)
     const [operation, key, end, ...rest] = args
     if (operation !== 'read' && operation !== 'write') {
@@ -36,22 +41,22 @@ export const permissionQuestion =
     if (key === undefined || rest.length > 0) {
       throw new UsageError(`auth ${command} needs one key and at most one range_end`)
     }
-    return { operation, range: keyRange(flags, key, end) }
+    return { operation, range: keyRangeFromArgs(flags, key, end) }
   }
 
-const columns: readonly Column<PermissionQuestion & { isAllowed: boolean }>[] = [
+const columns: readonly Column<PermissionQuery & { isAllowed: boolean }>[] = [
   { name: 'operation', value: ({ operation }) => operation },
-  { name: 'key', isLeft: true, value: ({ range }) => range.key },
+  { name: 'key', isLeftAligned: true, value: ({ range }) => range.key },
   {
     name: 'rangeEnd',
-    isLeft: true,
+    isLeftAligned: true,
     isOptional: true,
     value: ({ range }) => (range.range_end.length === 0 ? undefined : range.range_end),
   },
   { name: 'allowed', value: ({ isAllowed }) => isAllowed },
 ]
 
-async function mayDo(ctx: CommandContext, { operation, range }: PermissionQuestion) {
+async function hasPermission(ctx: CommandContext, { operation, range }: PermissionQuery) {
   const budget = ctx.commandBudget()
   const { kv } = await ctx.connect()
   const request = operation === 'read' ? { request_range: range } : { request_delete_range: range }
@@ -65,10 +70,10 @@ async function mayDo(ctx: CommandContext, { operation, range }: PermissionQuesti
 }
 
 export const canICommand = defineCommand({
-  words: questionWords,
-  options: permissionQuestion('can-i'),
+  declareArgs: declarePermissionArgs,
+  options: permissionQueryParser('can-i'),
   async run(ctx, options) {
-    const isAllowed = await mayDo(ctx, options)
+    const isAllowed = await hasPermission(ctx, options)
     await ctx.printRows(columns, [[{ ...options, isAllowed }]], (out) =>
       out.text(isAllowed ? 'yes\n' : 'no\n'),
     )

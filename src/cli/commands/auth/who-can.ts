@@ -3,23 +3,23 @@
 
 import { type KeyRange, openEnd } from '../../../connection/key-range.js'
 import { type Permission, Permission_Type } from '../../../protocol/etcd/gen/auth.js'
-import { type CommandContext, defineCommand } from '../../framework/context.js'
-import { isPrefix, permissionsOf } from '../../output/answer-parts.js'
+import { type CommandContext, defineCommand } from '../../framework/command.js'
 import type { Column } from '../../output/column.js'
-import { shownText } from '../../output/shown-text.js'
-import { type PermissionQuestion, permissionQuestion, questionWords } from './can-i.js'
+import { displayText } from '../../output/display-text.js'
+import { isPrefixPermission, rolePermissions } from '../../output/response-text.js'
+import { declarePermissionArgs, type PermissionQuery, permissionQueryParser } from './can-i.js'
 
-interface Row {
+interface AccessRow {
   /** Absent for a role that no user has. */
   user?: string
   role: string
   grants: string
 }
 
-const columns: readonly Column<Row>[] = [
-  { name: 'user', isLeft: true, value: ({ user }) => user },
-  { name: 'role', isLeft: true, value: ({ role }) => role },
-  { name: 'grants', isLeft: true, value: ({ grants }) => grants },
+const columns: readonly Column<AccessRow>[] = [
+  { name: 'user', isLeftAligned: true, value: ({ user }) => user },
+  { name: 'role', isLeftAligned: true, value: ({ role }) => role },
+  { name: 'grants', isLeftAligned: true, value: ({ grants }) => grants },
 ]
 
 interface Grant {
@@ -27,105 +27,110 @@ interface Grant {
   permission: Permission
 }
 
-async function allowed(ctx: CommandContext, { operation, range }: PermissionQuestion) {
+async function findAccessRows(ctx: CommandContext, { operation, range }: PermissionQuery) {
   const { auth } = await ctx.connect()
   const budget = ctx.commandBudget()
-  const wanted = Permission_Type[operation === 'read' ? 'READ' : 'WRITE']
+  const requiredType = Permission_Type[operation === 'read' ? 'READ' : 'WRITE']
   const { enabled } = await auth.authStatus(budget())
   if (!enabled)
     ctx.warn('authentication is disabled, so everybody may; if it were enabled, these could:\n')
   const grants = new Map<string, readonly Grant[]>()
   for (const role of (await auth.roleList(budget())).roles) {
-    const permissions = permissionsOf(role, await auth.roleGet({ role }, budget()))
-    const fitting = permissions.filter(({ permType }) => {
-      return permType === wanted || permType === Permission_Type.READWRITE
+    const permissions = rolePermissions(role, await auth.roleGet({ role }, budget()))
+    const matchingPermissions = permissions.filter(({ permType }) => {
+      return permType === requiredType || permType === Permission_Type.READWRITE
     })
     grants.set(
       role,
-      fitting.map((permission) => ({ role, permission })),
+      matchingPermissions.map((permission) => ({ role, permission })),
     )
   }
-  const rows: Row[] = []
-  const used = new Set<string>()
+  const rows: AccessRow[] = []
+  const assignedRoles = new Set<string>()
   for (const name of (await auth.userList(budget())).users) {
     const { roles } = await auth.userGet({ name }, budget())
-    for (const role of roles) used.add(role)
-    const covering = cover(
+    for (const role of roles) assignedRoles.add(role)
+    const coveringGrants = findCoveringGrants(
       range,
       roles.flatMap((role) => grants.get(role) ?? []),
     )
-    if (covering !== undefined) rows.push(rowOf(covering, name))
+    if (coveringGrants !== undefined) rows.push(toRow(coveringGrants, name))
   }
-  for (const [role, own] of grants) {
-    const covering = used.has(role) ? undefined : cover(range, own)
-    if (covering !== undefined) rows.push(rowOf(covering))
+  for (const [role, roleGrants] of grants) {
+    const coveringGrants = assignedRoles.has(role)
+      ? undefined
+      : findCoveringGrants(range, roleGrants)
+    if (coveringGrants !== undefined) rows.push(toRow(coveringGrants))
   }
   return rows
 }
 
 /** The fewest grants that cover the range, from left to right; undefined: some of it has none. */
-function cover(range: KeyRange, grants: readonly Grant[]): readonly Grant[] | undefined {
-  const covering: Grant[] = []
-  const end = endOf(range)
-  let at: Buffer | undefined = range.key.equals(openEnd) ? Buffer.alloc(0) : range.key
-  while (at !== undefined && (end === undefined || Buffer.compare(at, end) < 0)) {
-    const from: Buffer = at
-    const reaching = grants.filter(({ permission }) => isInside(from, permission))
-    const best = reaching.reduce<Grant | undefined>(
-      (far, next) => (far && isFurther(far, next) ? far : next),
+function findCoveringGrants(
+  range: KeyRange,
+  grants: readonly Grant[],
+): readonly Grant[] | undefined {
+  const coveringGrants: Grant[] = []
+  const end = exclusiveEnd(range)
+  let cursor: Buffer | undefined = range.key.equals(openEnd) ? Buffer.alloc(0) : range.key
+  while (cursor !== undefined && (end === undefined || Buffer.compare(cursor, end) < 0)) {
+    const from: Buffer = cursor
+    const candidates = grants.filter(({ permission }) => isInside(from, permission))
+    const best = candidates.reduce<Grant | undefined>(
+      (furthest, next) => (furthest && extendsAtLeastAsFar(furthest, next) ? furthest : next),
       undefined,
     )
     if (best === undefined) return undefined
-    covering.push(best)
-    at = endOf(best.permission)
+    coveringGrants.push(best)
+    cursor = exclusiveEnd(best.permission)
   }
-  return covering
+  return coveringGrants
 }
 
 /** Exclusive; undefined: there is none. */
-function endOf({ key, range_end: end }: KeyRange): Buffer | undefined {
+function exclusiveEnd({ key, range_end: end }: KeyRange): Buffer | undefined {
   if (end.length === 0) return Buffer.concat([key, openEnd])
   return end.equals(openEnd) ? undefined : end
 }
 
 function isInside(key: Buffer, permission: Permission): boolean {
-  const end = endOf(permission)
-  const begin = permission.key.equals(openEnd) ? Buffer.alloc(0) : permission.key
-  return Buffer.compare(begin, key) <= 0 && (end === undefined || Buffer.compare(key, end) < 0)
+  const end = exclusiveEnd(permission)
+  const start = permission.key.equals(openEnd) ? Buffer.alloc(0) : permission.key
+  return Buffer.compare(start, key) <= 0 && (end === undefined || Buffer.compare(key, end) < 0)
 }
 
-function isFurther(one: Grant, other: Grant): boolean {
-  const [end, otherEnd] = [endOf(one.permission), endOf(other.permission)]
+function extendsAtLeastAsFar(grant: Grant, other: Grant): boolean {
+  const [end, otherEnd] = [exclusiveEnd(grant.permission), exclusiveEnd(other.permission)]
   return end === undefined || (otherEnd !== undefined && Buffer.compare(end, otherEnd) >= 0)
 }
 
-function rowOf(covering: readonly Grant[], user?: string): Row {
-  const role = [...new Set(covering.map((grant) => grant.role))].join(', ')
-  const grants = covering.map(({ permission }) => grantText(permission)).join(', ')
+function toRow(coveringGrants: readonly Grant[], user?: string): AccessRow {
+  const role = [...new Set(coveringGrants.map((grant) => grant.role))].join(', ')
+  const grants = coveringGrants.map(({ permission }) => formatPermission(permission)).join(', ')
   return { ...(user !== undefined && { user }), role, grants }
 }
 
-const kinds = { 0: 'read', 1: 'write', 2: 'readwrite' } as const
+const permissionNames = { 0: 'read', 1: 'write', 2: 'readwrite' } as const
 
 /** As `role grant-permission` takes it. */
-function grantText(permission: Permission): string {
+function formatPermission(permission: Permission): string {
   const { permType, key, range_end: end } = permission
-  const kind = kinds[permType as keyof typeof kinds]
+  const kind = permissionNames[permType as keyof typeof permissionNames]
   if (key.length <= 1 && end.equals(openEnd) && (key[0] ?? 0) === 0) return `${kind} of all keys`
-  const words = [kind, shownText(key)]
-  if (end.equals(openEnd)) words.push('--from-key')
-  else if (end.length > 0) words.push(isPrefix(permission) ? '--prefix' : shownText(end))
-  return words.join(' ')
+  const args = [kind, displayText(key)]
+  if (end.equals(openEnd)) args.push('--from-key')
+  else if (end.length > 0) args.push(isPrefixPermission(permission) ? '--prefix' : displayText(end))
+  return args.join(' ')
 }
 
 export const whoCanCommand = defineCommand({
-  words: questionWords,
-  options: permissionQuestion('who-can'),
+  declareArgs: declarePermissionArgs,
+  options: permissionQueryParser('who-can'),
   async run(ctx, options) {
-    const rows = await allowed(ctx, options)
+    const rows = await findAccessRows(ctx, options)
     await ctx.printRows(columns, [rows], (out, { user, role, grants }) => {
-      const who = user === undefined ? 'no user' : `user ${user}`
-      out.text(`${who}, role ${role}: ${grants}\n`)
+      const userLabel = user === undefined ? 'no user' : `user ${user}`
+      out.text(`${userLabel}, role ${role}: ${grants}\n`)
     })
     if (rows.length === 0 && ctx.stderr.isTTY) ctx.warn('nobody may\n')
   },

@@ -1,12 +1,12 @@
 // backup follow <folder>: a snapshot, then every change as it happens, until it is stopped.
 import type { Server } from 'node:http'
-import { type FollowParts, follow } from '../../../data/backup/follower.js'
-import { lockedStore } from '../../../data/backup/lock.js'
-import { storeAt } from '../../../data/backup/place.js'
-import { defineCommand, UsageError } from '../../framework/context.js'
-import { longDurationMs } from '../../framework/values.js'
-import { folderIn } from './folder.js'
-import { addressOf, knownStatus, serveMetrics } from './metrics.js'
+import { type BackupAgentDeps, runBackupAgent } from '../../../data/backup/backup-agent.js'
+import { lockStore } from '../../../data/backup/lock.js'
+import { openStore } from '../../../data/backup/open-store.js'
+import { defineCommand, UsageError } from '../../framework/command.js'
+import { parseLongDurationMs } from '../../framework/flag-values.js'
+import { requireFolderArg } from './folder.js'
+import { createStatusProvider, parseMetricsAddress, serveMetrics } from './metrics.js'
 
 interface FollowFlags {
   snapshotEvery?: number | undefined
@@ -24,18 +24,18 @@ export interface FollowOptions {
 }
 
 export const followCommand = defineCommand({
-  words: (command) =>
+  declareArgs: (command) =>
     command
       .argument('<folder>')
       .option(
         '--snapshot-every <duration>',
         'time between two snapshots, 1d if left out',
-        longDurationMs,
+        parseLongDurationMs,
       )
       .option(
         '--upload-every <duration>',
         'time between two uploads to a bucket, 5s if left out',
-        longDurationMs,
+        parseLongDurationMs,
       )
       .option('--metrics <address>', 'answer Prometheus at HOST:PORT, path /metrics'),
   options: followOptions,
@@ -44,25 +44,25 @@ export const followCommand = defineCommand({
     // A stop is no failure, and what has come is synced first.
     ctx.catchInterrupts()
     const { clock, random, signal } = ctx
-    const tell = (text: string): void =>
+    const log = (text: string): void =>
       ctx.warn(`${new Date(clock.wall()).toISOString().replace(/\.\d+/, '')} ${text}\n`)
-    const uploading = { clock, everyMs: uploadEveryMs, signal, tell }
-    const { store, unlock } = await lockedStore(folder, ctx, uploading)
-    let answering: Server | undefined
+    const uploadOptions = { clock, intervalMs: uploadEveryMs, signal, log }
+    const { store, unlock } = await lockStore(folder, ctx, uploadOptions)
+    let metricsServer: Server | undefined
     try {
-      let journal: Parameters<NonNullable<FollowParts['onOpen']>>[0] | undefined
-      const status = knownStatus(store, { clock, reach: () => journal?.reach })
-      answering = options.metrics && (await serveMetrics(status, options.metrics))
+      let journal: Parameters<NonNullable<BackupAgentDeps['onOpen']>>[0] | undefined
+      const getStatus = createStatusProvider(store, { clock, reach: () => journal?.progress })
+      metricsServer = options.metrics && (await serveMetrics(getStatus, options.metrics))
       const connection = await ctx.connect()
-      const reading = await storeAt(folder, ctx)
-      const onOpen: FollowParts['onOpen'] = (opened) => {
-        journal = opened
+      const readStore = await openStore(folder, ctx)
+      const onOpen: BackupAgentDeps['onOpen'] = (openedJournal) => {
+        journal = openedJournal
       }
-      const parts = { store, reading, clock, random, signal, tell, connection, snapshotEveryMs }
-      await follow({ ...parts, onOpen })
-      tell('stopped')
+      const deps = { store, readStore, clock, random, signal, log, connection, snapshotEveryMs }
+      await runBackupAgent({ ...deps, onOpen })
+      log('stopped')
     } finally {
-      answering?.close()
+      metricsServer?.close()
       await unlock()
     }
   },
@@ -72,19 +72,24 @@ const dayMs = 24 * 60 * 60 * 1000
 /** More would do nothing else than take snapshots. */
 const snapshotEveryMsMin = 60_000
 /** The loss of the machine costs so much; each upload costs, too. */
-const uploadEveryMsUsual = 5000
+const uploadEveryMsDefault = 5000
 const uploadEveryMsMin = 100
 
 export function followOptions(
   {
     snapshotEvery: snapshotEveryMs = dayMs,
-    uploadEvery: uploadEveryMs = uploadEveryMsUsual,
+    uploadEvery: uploadEveryMs = uploadEveryMsDefault,
     metrics,
   }: FollowFlags,
   args: readonly string[],
 ): FollowOptions {
-  const folder = folderIn(args, 'follow')
+  const folder = requireFolderArg(args, 'follow')
   if (snapshotEveryMs < snapshotEveryMsMin) throw new UsageError('--snapshot-every is at least 1m')
   if (uploadEveryMs < uploadEveryMsMin) throw new UsageError('--upload-every is at least 100ms')
-  return { folder, snapshotEveryMs, uploadEveryMs, ...(metrics && { metrics: addressOf(metrics) }) }
+  return {
+    folder,
+    snapshotEveryMs,
+    uploadEveryMs,
+    ...(metrics && { metrics: parseMetricsAddress(metrics) }),
+  }
 }

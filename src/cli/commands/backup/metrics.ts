@@ -1,11 +1,11 @@
 // metrics.ts: how a backup is, for Prometheus. How far it reaches the follower knows. The rest is
 // read from the files once an hour, as `backup status` does: others verify and prune them.
 import { createServer, type Server } from 'node:http'
-import type { Reach } from '../../../data/backup/journal.js'
+import type { BackupProgress } from '../../../data/backup/journal.js'
 import { type BackupStatus, backupStatus } from '../../../data/backup/status.js'
 import type { Store } from '../../../data/backup/store.js'
 import type { Clock } from '../../../platform/clock.js'
-import { CommandError, UsageError } from '../../framework/context.js'
+import { CommandError, UsageError } from '../../framework/command.js'
 
 interface Metric {
   name: string
@@ -13,13 +13,13 @@ interface Metric {
   value(status: BackupStatus): number | undefined
 }
 
-const seconds = (time: number | undefined): number | undefined => time && time / 1000
+const toSeconds = (time: number | undefined): number | undefined => time && time / 1000
 
 const metrics: readonly Metric[] = [
   {
     name: 'reached_timestamp_seconds',
     help: 'Up to this time the backup has everything.',
-    value: ({ reached }) => seconds(reached?.time),
+    value: ({ reached }) => toSeconds(reached?.time),
   },
   { name: 'revision', help: 'The last revision on disk.', value: ({ revision }) => revision },
   {
@@ -30,31 +30,31 @@ const metrics: readonly Metric[] = [
   {
     name: 'snapshot_timestamp_seconds',
     help: 'When the last snapshot was taken.',
-    value: ({ snapshots }) => seconds(snapshots.at(-1)?.time),
+    value: ({ snapshots }) => toSeconds(snapshots.at(-1)?.time),
   },
   {
     name: 'verified_timestamp_seconds',
     help: 'When the backup was compared with the cluster.',
-    value: ({ proof }) => seconds(proof?.time),
+    value: ({ verification }) => toSeconds(verification?.time),
   },
   { name: 'gaps', help: 'Spans of lost revisions.', value: ({ gaps }) => gaps.length },
   { name: 'problems', help: 'Damage that was found.', value: ({ problems }) => problems.length },
   { name: 'size_bytes', help: 'All files together.', value: ({ sizeBytes }) => sizeBytes },
 ]
 
-export function metricsText(status: BackupStatus | undefined): string {
+export function formatMetrics(status: BackupStatus | undefined): string {
   const lines = metrics.flatMap(({ name, help, value }) => {
-    const found = status && value(status)
-    const full = `tsctl_backup_${name}`
-    return found === undefined
+    const metricValue = status && value(status)
+    const fullName = `tsctl_backup_${name}`
+    return metricValue === undefined
       ? []
-      : [`# HELP ${full} ${help}`, `# TYPE ${full} gauge`, `${full} ${found}`]
+      : [`# HELP ${fullName} ${help}`, `# TYPE ${fullName} gauge`, `${fullName} ${metricValue}`]
   })
   return `${lines.join('\n')}\n`
 }
 
 /** `HOST:PORT`, as --metrics takes it. */
-export function addressOf(text: string): { host: string; port: number } {
+export function parseMetricsAddress(text: string): { host: string; port: number } {
   const [, host = '', port] = /^\[?([^\]]*?)\]?:(\d+)$/.exec(text) ?? []
   if (port === undefined || host === '' || Number(port) > 65_535) {
     throw new UsageError(`--metrics takes HOST:PORT, such as 127.0.0.1:9379, not ${text}`)
@@ -64,50 +64,59 @@ export function addressOf(text: string): { host: string; port: number } {
 
 const hourMs = 60 * 60 * 1000
 
-type Status = () => Promise<BackupStatus | undefined>
+type StatusProvider = () => Promise<BackupStatus | undefined>
 
-export function knownStatus(
+export function createStatusProvider(
   store: Store,
-  { clock, reach: reachNow }: { clock: Pick<Clock, 'wall'>; reach(): Reach | undefined },
-): Status {
-  let read: BackupStatus | undefined
-  let readAt = { time: 0, runAfter: -1 }
+  {
+    clock,
+    reach: getPosition,
+  }: { clock: Pick<Clock, 'wall'>; reach(): BackupProgress | undefined },
+): StatusProvider {
+  let cachedStatus: BackupStatus | undefined
+  let cachedAt = { time: 0, runAfter: -1 }
   return async () => {
-    const reach = reachNow()
-    const { runAfter = -1 } = reach ?? {}
+    const position = getPosition()
+    const { runAfter = -1 } = position ?? {}
     // A new run may follow a gap.
-    const isOld = clock.wall() - readAt.time >= hourMs || runAfter !== readAt.runAfter
-    if (read === undefined || isOld) {
-      readAt = { time: clock.wall(), runAfter }
-      const reading = backupStatus(store).then((status) => {
-        read = status
+    const isStale = clock.wall() - cachedAt.time >= hourMs || runAfter !== cachedAt.runAfter
+    if (cachedStatus === undefined || isStale) {
+      cachedAt = { time: clock.wall(), runAfter }
+      const refresh = backupStatus(store).then((status) => {
+        cachedStatus = status
       })
-      if (read === undefined) await reading
-      else reading.catch(() => {})
+      if (cachedStatus === undefined) await refresh
+      else refresh.catch(() => {})
     }
-    if (read === undefined || reach === undefined) return read
-    const { last: revision, reached, heard, snapshot } = reach
-    const behind = Math.max(0, (heard?.revision ?? 0) - revision)
-    return { ...read, revision, reached, behind, ...(snapshot && { snapshots: [snapshot] }) }
+    if (cachedStatus === undefined || position === undefined) return cachedStatus
+    const { last: revision, reached, sample, snapshot } = position
+    const behind = Math.max(0, (sample?.revision ?? 0) - revision)
+    return {
+      ...cachedStatus,
+      revision,
+      reached,
+      behind,
+      ...(snapshot && { snapshots: [snapshot] }),
+    }
   }
 }
 
 export async function serveMetrics(
-  status: Status,
+  getStatus: StatusProvider,
   { host, port }: { host: string; port: number },
 ): Promise<Server> {
   const server = createServer(async (request, response) => {
-    const isAsked = request.method === 'GET' && request.url === '/metrics'
-    const text = isAsked ? await status().then(metricsText, () => undefined) : ''
-    response.statusCode = !isAsked ? 404 : text === undefined ? 500 : 200
+    const isMetricsRequest = request.method === 'GET' && request.url === '/metrics'
+    const text = isMetricsRequest ? await getStatus().then(formatMetrics, () => undefined) : ''
+    response.statusCode = !isMetricsRequest ? 404 : text === undefined ? 500 : 200
     response.setHeader('Content-Type', 'text/plain; version=0.0.4')
     response.end(text)
   })
   await new Promise<void>((resolve, reject) => {
     server.once('error', reject).listen(port, host, resolve)
   }).catch((error) => {
-    const problem = `--metrics ${host}:${port}: ${error.message}`
-    throw new CommandError(problem, { exitCode: 1, cause: error })
+    const message = `--metrics ${host}:${port}: ${error.message}`
+    throw new CommandError(message, { exitCode: 1, cause: error })
   })
   return server
 }

@@ -1,16 +1,16 @@
 // datascale.ts: a great number of keys at once, and how much more memory the first endpoint
 // uses with them than without.
 
-import { httpPage } from '../../../connection/diagnosis/http-page.js'
+import { httpGet } from '../../../connection/diagnosis/http-get.js'
 import { ConnectionError } from '../../../connection/errors.js'
-import { tlsSettings } from '../../framework/connecting.js'
-import { type CommandContext, CommandError } from '../../framework/context.js'
+import { type CommandContext, CommandError } from '../../framework/command.js'
+import { tlsSettings } from '../../framework/connect-options.js'
 import { catchInterrupts } from '../../framework/interrupts.js'
 import { startProgressBar } from '../../framework/progress-line.js'
-import { type CheckGround, clearGround, failureLines, openGround, putSomewhere } from './ground.js'
 import { type LoadReport, runLoad } from './load.js'
+import { type CheckOptions, cleanUpCheck, failureLines, putRandomKey, setUpCheck } from './setup.js'
 
-export interface DatascaleOptions extends CheckGround {
+export interface DatascaleOptions extends CheckOptions {
   keyCount: number
   clients: number
 }
@@ -22,19 +22,21 @@ const valueBytes = 512
 export async function runDatascale(ctx: CommandContext, options: DatascaleOptions): Promise<void> {
   const { prefix, clients, keyCount } = options
   const hint = `etcdctl del --prefix ${prefix}`
-  const connections = await openGround(ctx, options, { clients, hint })
+  const connections = await setUpCheck(ctx, options, { clients, hint })
   const [first] = connections
   if (first === undefined) throw new Error('a check has a client')
-  const before = await memory(ctx, 'before')
-  const pairs = `${keyCount} key-value pairs, ${keyBytes + valueBytes} bytes per key-value`
+  const bytesBefore = await measureMemory(ctx, 'before')
+  const workloadText = `${keyCount} key-value pairs, ${keyBytes + valueBytes} bytes per key-value`
   await ctx.write(
-    `Start data scale check for work load [${pairs}, ${clients} concurrent clients].\n`,
+    `Start data scale check for work load [${workloadText}, ${clients} concurrent clients].\n`,
   )
-  const { errors } = await filled(ctx, options, (client) => {
+  const { errors } = await writeKeys(ctx, options, (client) => {
     const connection = connections[client % connections.length] ?? first
-    return putSomewhere(ctx, connection, { prefix, keyBytes, valueBytes })
+    return putRandomKey(ctx, connection, { prefix, keyBytes, valueBytes })
   })
-  const after = await memory(ctx, 'after').finally(() => clearGround(ctx, first, options))
+  const bytesAfter = await measureMemory(ctx, 'after').finally(() =>
+    cleanUpCheck(ctx, first, options),
+  )
   if (errors.size > 0) {
     await ctx.write(
       failureLines(errors)
@@ -43,11 +45,11 @@ export async function runDatascale(ctx: CommandContext, options: DatascaleOption
     )
     throw new CommandError('', { exitCode: 1 })
   }
-  const megabytes = ((after - before) / (1024 * 1024)).toFixed(2)
+  const megabytes = ((bytesAfter - bytesBefore) / (1024 * 1024)).toFixed(2)
   await ctx.write(`PASS: Approximate system memory used : ${megabytes} MB.\n`)
 }
 
-async function filled(
+async function writeKeys(
   ctx: CommandContext,
   { keyCount, clients }: DatascaleOptions,
   send: (client: number) => Promise<unknown>,
@@ -64,39 +66,39 @@ async function filled(
 }
 
 /** Of the first endpoint, in bytes. */
-async function memory(ctx: CommandContext, when: 'before' | 'after'): Promise<number> {
+async function measureMemory(ctx: CommandContext, when: 'before' | 'after'): Promise<number> {
   const { endpoints } = ctx.globals
-  const found = await residentMemory(endpoints[0] ?? '', ctx)
-  if ('bytes' in found && found.bytes > 0) return found.bytes
-  if ('problem' in found) await ctx.write(`${found.problem}\n`)
+  const reading = await fetchResidentMemory(endpoints[0] ?? '', ctx)
+  if ('bytes' in reading && reading.bytes > 0) return reading.bytes
+  if ('problem' in reading) await ctx.write(`${reading.problem}\n`)
   await ctx.write(
     `FAIL: Could not read process_resident_memory_bytes ${when} the put operations.\n`,
   )
   throw new CommandError('', { exitCode: 1 })
 }
 
-const metric = 'process_resident_memory_bytes'
+const memoryMetric = 'process_resident_memory_bytes'
 
 /** The bytes, or why they are not known, in etcdctl's words. */
-type Memory = { bytes: number } | { problem: string }
+type MemoryReading = { bytes: number } | { problem: string }
 
-async function residentMemory(endpoint: string, { globals, env, clock }: CommandContext) {
-  const options = { tls: tlsSettings(globals), env, clock, silenceMs }
+async function fetchResidentMemory(endpoint: string, { globals, env, clock }: CommandContext) {
+  const options = { tls: tlsSettings(globals), env, clock, idleTimeoutMs }
   try {
-    return memoryOf((await httpPage(endpoint, '/metrics', options)).text)
+    return parseResidentMemory((await httpGet(endpoint, '/metrics', options)).text)
   } catch (error) {
-    const what = error instanceof ConnectionError ? 'client certificate error' : 'fetch error'
-    return { problem: `${what}: ${(error as Error).message}` }
+    const errorKind = error instanceof ConnectionError ? 'client certificate error' : 'fetch error'
+    return { problem: `${errorKind}: ${(error as Error).message}` }
   }
 }
 
-export function memoryOf(metrics: string): Memory {
-  const line = metrics.split('\n').findLast((one) => one.startsWith(metric))
-  const text = line?.slice(metric.length).trim() ?? ''
-  if (text === '') return { problem: `could not find: ${metric}` }
+export function parseResidentMemory(metrics: string): MemoryReading {
+  const line = metrics.split('\n').findLast((candidate) => candidate.startsWith(memoryMetric))
+  const text = line?.slice(memoryMetric.length).trim() ?? ''
+  if (text === '') return { problem: `could not find: ${memoryMetric}` }
   const bytes = Number(text)
   return Number.isNaN(bytes) ? { problem: `parse error: ${text} is no number` } : { bytes }
 }
 
 /** A server that says nothing must not stop the check for good. */
-const silenceMs = 10_000
+const idleTimeoutMs = 10_000

@@ -5,7 +5,7 @@
 // sent, so that a server that was slow for a moment is not hit by all that piled up meanwhile.
 import type { Clock } from '../../../platform/clock.js'
 
-export interface Load {
+export interface LoadOptions {
   clients: number
   count?: number
   durationMs?: number
@@ -30,18 +30,18 @@ export interface LoadReport {
 /** Requests come due in small bunches, this far apart: a timer cannot count microseconds. */
 const tickMs = 2
 
-export async function runLoad(clock: Clock, load: Load): Promise<LoadReport> {
-  const started = clock.now()
-  const due = newDue(clock, load)
-  const took: number[] = []
+export async function runLoad(clock: Clock, load: LoadOptions): Promise<LoadReport> {
+  const startMs = clock.now()
+  const pacer = createPacer(clock, load)
+  const latenciesSeconds: number[] = []
   const errors = new Map<string, number>()
 
-  const client = async (index: number): Promise<void> => {
-    while (await due.next()) {
-      const start = clock.now()
+  const runClient = async (index: number): Promise<void> => {
+    while (await pacer.next()) {
+      const requestStartMs = clock.now()
       try {
         await load.send(index)
-        took.push((clock.now() - start) / 1000)
+        latenciesSeconds.push((clock.now() - requestStartMs) / 1000)
       } catch (error) {
         const text = error instanceof Error ? error.message : String(error)
         errors.set(text, (errors.get(text) ?? 0) + 1)
@@ -49,77 +49,83 @@ export async function runLoad(clock: Clock, load: Load): Promise<LoadReport> {
       load.onDone?.()
     }
   }
-  await Promise.all(Array.from({ length: load.clients }, (_, index) => client(index)))
-  return { ...summary(took, (clock.now() - started) / 1000), errors }
+  await Promise.all(Array.from({ length: load.clients }, (_, index) => runClient(index)))
+  return { ...summarize(latenciesSeconds, (clock.now() - startMs) / 1000), errors }
 }
 
-function summary(took: readonly number[], seconds: number): Omit<LoadReport, 'errors'> {
-  const sum = took.reduce((total, one) => total + one, 0)
-  const average = took.length === 0 ? 0 : sum / took.length
-  const squares = took.reduce((total, one) => total + (one - average) ** 2, 0)
+function summarize(
+  latenciesSeconds: readonly number[],
+  seconds: number,
+): Omit<LoadReport, 'errors'> {
+  const sum = latenciesSeconds.reduce((total, latency) => total + latency, 0)
+  const average = latenciesSeconds.length === 0 ? 0 : sum / latenciesSeconds.length
+  const squares = latenciesSeconds.reduce((total, latency) => total + (latency - average) ** 2, 0)
   return {
-    perSecond: seconds === 0 ? 0 : took.length / seconds,
-    slowestSeconds: took.reduce((slowest, one) => Math.max(slowest, one), 0),
-    stddevSeconds: took.length === 0 ? 0 : Math.sqrt(squares / took.length),
+    perSecond: seconds === 0 ? 0 : latenciesSeconds.length / seconds,
+    slowestSeconds: latenciesSeconds.reduce((slowest, latency) => Math.max(slowest, latency), 0),
+    stddevSeconds: latenciesSeconds.length === 0 ? 0 : Math.sqrt(squares / latenciesSeconds.length),
   }
 }
 
-interface Due {
+interface Pacer {
   /** Resolves when a request is due; false when there will be none. */
   next(): Promise<boolean>
 }
 
-function newDue(clock: Clock, { clients, count, durationMs, perSecond, signal }: Load): Due {
-  const started = clock.now()
-  const waiting: ((isDue: boolean) => void)[] = []
-  let left = count ?? Number.POSITIVE_INFINITY
-  let line = 0
-  let isOver = false
-  let cameDue = 0
+function createPacer(
+  clock: Clock,
+  { clients, count, durationMs, perSecond, signal }: LoadOptions,
+): Pacer {
+  const startMs = clock.now()
+  const idleClients: ((isDue: boolean) => void)[] = []
+  let remaining = count ?? Number.POSITIVE_INFINITY
+  let queuedCount = 0
+  let isDone = false
+  let scheduledCount = 0
 
   const timers = [
-    ...(perSecond === undefined ? [] : [clock.every(tickMs, () => comeDue(perSecond))]),
-    ...(durationMs === undefined ? [] : [clock.after(durationMs, over)]),
+    ...(perSecond === undefined ? [] : [clock.every(tickMs, () => scheduleDueRequests(perSecond))]),
+    ...(durationMs === undefined ? [] : [clock.after(durationMs, finish)]),
   ]
-  signal.addEventListener('abort', over)
-  if (signal.aborted) over()
+  signal.addEventListener('abort', finish)
+  if (signal.aborted) finish()
 
-  function over(): void {
-    isOver = true
+  function finish(): void {
+    isDone = true
     for (const timer of timers) timer.cancel()
-    signal.removeEventListener('abort', over)
-    for (const answer of waiting.splice(0)) answer(false)
+    signal.removeEventListener('abort', finish)
+    for (const wake of idleClients.splice(0)) wake(false)
   }
-  function comeDue(rate: number): void {
-    const total = Math.floor(((clock.now() - started) * rate) / 1000)
-    const more = total - cameDue
-    cameDue = total
-    for (let i = 0; i < more; i++) {
-      const free = waiting.shift()
-      if (free !== undefined) free(true)
-      else if (line < clients) line++
+  function scheduleDueRequests(rate: number): void {
+    const total = Math.floor(((clock.now() - startMs) * rate) / 1000)
+    const newlyDue = total - scheduledCount
+    scheduledCount = total
+    for (let i = 0; i < newlyDue; i++) {
+      const idleClient = idleClients.shift()
+      if (idleClient !== undefined) idleClient(true)
+      else if (queuedCount < clients) queuedCount++
       else return
     }
   }
-  function isDueNow(): boolean {
-    if (perSecond === undefined) return !isOver
-    if (line === 0) return false
-    line--
+  function tryTakeRequest(): boolean {
+    if (perSecond === undefined) return !isDone
+    if (queuedCount === 0) return false
+    queuedCount--
     return true
   }
   return {
     async next() {
-      if (left === 0) {
-        over()
+      if (remaining === 0) {
+        finish()
         return false
       }
-      if (isDueNow()) {
-        left--
+      if (tryTakeRequest()) {
+        remaining--
         return true
       }
-      if (isOver) return false
-      const isDue = await new Promise<boolean>((resolve) => waiting.push(resolve))
-      if (isDue) left--
+      if (isDone) return false
+      const isDue = await new Promise<boolean>((resolve) => idleClients.push(resolve))
+      if (isDue) remaining--
       return isDue
     },
   }

@@ -1,13 +1,13 @@
 // perf.ts: writes at a steady rate for a minute, and a verdict: were there as many as asked
 // for, was none of them slow, were they about equally fast.
-import { type CommandContext, CommandError } from '../../framework/context.js'
-import { messageOf } from '../../framework/endpoints.js'
+import { type CommandContext, CommandError } from '../../framework/command.js'
+import { errorMessage } from '../../framework/endpoints.js'
 import { catchInterrupts } from '../../framework/interrupts.js'
 import { startProgressBar } from '../../framework/progress-line.js'
-import { type CheckGround, clearGround, failureLines, openGround, putSomewhere } from './ground.js'
 import { type LoadReport, runLoad } from './load.js'
+import { type CheckOptions, cleanUpCheck, failureLines, putRandomKey, setUpCheck } from './setup.js'
 
-export interface PerfOptions extends CheckGround {
+export interface PerfOptions extends CheckOptions {
   perSecond: number
   clients: number
   durationMs: number
@@ -20,24 +20,24 @@ const valueBytes = 1024
 export async function runPerf(ctx: CommandContext, options: PerfOptions): Promise<void> {
   const { prefix, clients } = options
   const hint = `'etcdctl del --prefix ${prefix}'`
-  const connections = await openGround(ctx, options, { clients, hint })
+  const connections = await setUpCheck(ctx, options, { clients, hint })
   const [first] = connections
   if (first === undefined) throw new Error('a check has a client')
-  const report = await measured(ctx, options, (client) => {
+  const report = await runTimedLoad(ctx, options, (client) => {
     const connection = connections[client % connections.length] ?? first
-    return putSomewhere(ctx, connection, { prefix, keyBytes, valueBytes })
+    return putRandomKey(ctx, connection, { prefix, keyBytes, valueBytes })
   })
   try {
-    await clearGround(ctx, first, options)
+    await cleanUpCheck(ctx, first, options)
   } catch (error) {
-    await ctx.write(`FAIL: Cleanup failed during key deletion: ERROR(${messageOf(error)})\n`)
+    await ctx.write(`FAIL: Cleanup failed during key deletion: ERROR(${errorMessage(error)})\n`)
   }
   const { lines, isPassed } = perfVerdict(report, options.perSecond)
   await ctx.write(lines.map((line) => `${line}\n`).join(''))
   if (!isPassed) throw new CommandError('', { exitCode: 1 })
 }
 
-async function measured(
+async function runTimedLoad(
   ctx: CommandContext,
   { perSecond, clients, durationMs }: PerfOptions,
   send: (client: number) => Promise<unknown>,
@@ -55,28 +55,28 @@ async function measured(
 }
 
 /** Of the rate that was asked for. */
-const enoughShare = 0.9
-const slowSeconds = 0.5
+const throughputRatioMin = 0.9
+const latencySecondsMax = 0.5
 const stddevSecondsMax = 0.1
 
 export function perfVerdict(
   { perSecond, slowestSeconds, stddevSeconds, errors }: LoadReport,
-  perSecondWanted: number,
+  targetPerSecond: number,
 ): { lines: string[]; isPassed: boolean } {
   const lines = failureLines(errors)
   let isPassed = errors.size === 0
-  const judge = (isGood: boolean, good: string, bad: string): void => {
-    lines.push(isGood ? `PASS: ${good}` : bad)
-    if (!isGood) isPassed = false
+  const addResult = (isOk: boolean, passText: string, failText: string): void => {
+    lines.push(isOk ? `PASS: ${passText}` : failText)
+    if (!isOk) isPassed = false
   }
   const rate = `${Math.floor(perSecond) + 1} writes/s`
-  const isEnough = perSecond / perSecondWanted > enoughShare
-  judge(isEnough, `Throughput is ${rate}`, `FAIL: Throughput too low: ${rate}`)
+  const isEnough = perSecond / targetPerSecond > throughputRatioMin
+  addResult(isEnough, `Throughput is ${rate}`, `FAIL: Throughput too low: ${rate}`)
   const slowest = `${slowestSeconds.toFixed(6)}s`
-  const isFast = slowestSeconds <= slowSeconds
+  const isFast = slowestSeconds <= latencySecondsMax
   // No FAIL before these two: scripts look for the words as etcdctl prints them.
-  judge(isFast, `Slowest request took ${slowest}`, `Slowest request took too long: ${slowest}`)
+  addResult(isFast, `Slowest request took ${slowest}`, `Slowest request took too long: ${slowest}`)
   const stddev = `${stddevSeconds.toFixed(6)}s`
-  judge(stddevSeconds <= stddevSecondsMax, `Stddev is ${stddev}`, `Stddev too high: ${stddev}`)
+  addResult(stddevSeconds <= stddevSecondsMax, `Stddev is ${stddev}`, `Stddev too high: ${stddev}`)
   return { lines: [...lines, isPassed ? 'PASS' : 'FAIL'], isPassed }
 }

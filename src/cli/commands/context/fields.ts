@@ -1,31 +1,31 @@
 // fields.ts: what `context set` writes: the global flags that were given, or else the variables
 // that are set, as the fields of a context.
 import path from 'node:path'
-import type { Environment } from '../../framework/context.js'
-import type { Fields } from '../../framework/contexts/edit.js'
+import type { Environment } from '../../framework/command.js'
+import type { ContextFields } from '../../framework/contexts/edit.js'
 import { contextFlags } from '../../framework/contexts/file.js'
 import type { GlobalFlag } from '../../framework/global-flags.js'
-import { fromVariable, valueText } from '../../framework/settings.js'
+import { formatFlagValue, parseEnvVariable } from '../../framework/settings.js'
 
 /** Global flags that were given, with their values. */
-export interface GivenFlags {
-  readonly given: ReadonlySet<string>
+export interface ExplicitFlags {
+  readonly explicitFlags: ReadonlySet<string>
   readonly values: Readonly<Record<string, unknown>>
 }
 
-export const flagFields = ({ given, values }: GivenFlags): Fields =>
-  fieldsOf((flag) => (given.has(flag.name) ? values[flag.key] : undefined))
+export const fieldsFromFlags = ({ explicitFlags, values }: ExplicitFlags): ContextFields =>
+  collectFields((flag) => (explicitFlags.has(flag.name) ? values[flag.key] : undefined))
 
-export const variableFields = (env: Environment): Fields =>
-  fieldsOf((flag) => fromVariable(flag, env))
+export const fieldsFromEnv = (env: Environment): ContextFields =>
+  collectFields((flag) => parseEnvVariable(flag, env))
 
-function fieldsOf(found: (flag: GlobalFlag) => unknown): Fields {
+function collectFields(getValue: (flag: GlobalFlag) => unknown): ContextFields {
   const fields: Record<string, string | readonly string[] | undefined> = {}
   for (const flag of contextFlags) {
-    const value = found(flag)
-    if (value !== undefined) fields[fieldName(flag.name)] = written(flag, value)
+    const value = getValue(flag)
+    if (value !== undefined) fields[fieldName(flag.name)] = toFieldValue(flag, value)
   }
-  return withIdentity(fields)
+  return replaceCredentials(fields)
 }
 
 /** insecure-skip-tls-verify as the file has it: insecureSkipTlsVerify. */
@@ -33,30 +33,30 @@ const fieldName = (name: string): string =>
   name.replaceAll(/-(.)/g, (_, letter: string) => letter.toUpperCase())
 
 /** An empty value takes the field away. */
-function written(flag: GlobalFlag, value: unknown): string | readonly string[] | undefined {
-  if (flag.key === 'endpoints' && Array.isArray(value)) return value.map(endpointFromAnywhere)
+function toFieldValue(flag: GlobalFlag, value: unknown): string | readonly string[] | undefined {
+  if (flag.key === 'endpoints' && Array.isArray(value)) return value.map(absoluteEndpoint)
   if (Array.isArray(value)) return value.map(String)
-  const text = valueText(flag, value)
+  const text = formatFlagValue(flag, value)
   if (text === '') return undefined
   const isFile = flag.key === 'cert' || flag.key === 'key' || flag.key === 'cacert'
   return isFile ? path.resolve(text) : text
 }
 
 /** A socket may be named from the folder that the user is in. */
-function endpointFromAnywhere(text: string): string {
+function absoluteEndpoint(text: string): string {
   const [, scheme, socket] = /^(unixs?):(?:\/\/)?([^/].*)$/i.exec(text.trim()) ?? []
   return socket === undefined ? text.trim() : `${scheme}://${path.resolve(socket)}`
 }
 
 /** Who the user is is said as a whole: nothing of an earlier user stays beside a new one. */
-function withIdentity(fields: Fields): Fields {
+function replaceCredentials(fields: ContextFields): ContextFields {
   const { user, password, authJwtToken: token } = fields
-  const none = { user: undefined, password: undefined, passwordCommand: undefined }
-  if (token !== undefined) return { ...fields, ...none }
+  const clearedCredentials = { user: undefined, password: undefined, passwordCommand: undefined }
+  if (token !== undefined) return { ...fields, ...clearedCredentials }
   if (typeof user !== 'string') {
     return password === undefined ? fields : { ...fields, passwordCommand: undefined }
   }
   const colon = password === undefined ? user.indexOf(':') : -1
-  const split = colon < 0 ? {} : { user: user.slice(0, colon), password: user.slice(colon + 1) }
-  return { ...none, authJwtToken: undefined, ...fields, ...split }
+  const splitUser = colon < 0 ? {} : { user: user.slice(0, colon), password: user.slice(colon + 1) }
+  return { ...clearedCredentials, authJwtToken: undefined, ...fields, ...splitUser }
 }

@@ -8,47 +8,51 @@
 import path from 'node:path'
 import { parse } from 'yaml'
 import type { Files } from '../../../platform/files.js'
-import { UsageError } from '../../framework/context.js'
-import type { Fields } from '../../framework/contexts/edit.js'
-import { list } from '../../framework/values.js'
+import { UsageError } from '../../framework/command.js'
+import type { ContextFields } from '../../framework/contexts/edit.js'
+import { parseCsvList } from '../../framework/flag-values.js'
 
 export const kubeadmFolder = '/etc/kubernetes/pki/etcd'
 
 const defaultEndpoint = 'https://127.0.0.1:2379'
 
 /** `place` is the folder of certificates, that of kubeadm, that of manifests, or a manifest. */
-export async function kubeadmFields(place: string, files: Files): Promise<Fields> {
-  const from = path.resolve(place)
-  const stat = await files.stat(from)
-  if (stat !== undefined && !stat.isDirectory) return fromManifest(from, files)
-  for (const folder of [from, path.join(from, 'pki', 'etcd'), path.join(from, 'etcd')]) {
+export async function kubeadmFields(location: string, files: Files): Promise<ContextFields> {
+  const absolutePath = path.resolve(location)
+  const stat = await files.stat(absolutePath)
+  if (stat !== undefined && !stat.isDirectory) return fieldsFromManifest(absolutePath, files)
+  for (const folder of [
+    absolutePath,
+    path.join(absolutePath, 'pki', 'etcd'),
+    path.join(absolutePath, 'etcd'),
+  ]) {
     if (!(await files.exists(path.join(folder, 'ca.crt')))) continue
-    const pair = await clientPair(folder, files)
-    if (pair === undefined) continue
+    const keyPair = await findClientKeyPair(folder, files)
+    if (keyPair === undefined) continue
     const manifests = path.join(folder, '..', '..', 'manifests')
-    const manifest = await firstThere([manifests], files)
+    const manifest = await findManifest([manifests], files)
     // Without its own pod etcd runs elsewhere, and takes other certificates.
-    if (manifest?.endsWith(clientPod)) return fromManifest(manifest, files)
+    if (manifest?.endsWith(apiServerManifest)) return fieldsFromManifest(manifest, files)
     const endpoints =
       manifest === undefined ? [defaultEndpoint] : (await readPod(manifest, files)).endpoints
-    return { endpoints, cacert: path.join(folder, 'ca.crt'), ...pair }
+    return { endpoints, cacert: path.join(folder, 'ca.crt'), ...keyPair }
   }
   const folders = ['.', 'manifests', '../manifests', '../../manifests']
-  const manifest = await firstThere(
-    folders.map((folder) => path.join(from, folder)),
+  const manifest = await findManifest(
+    folders.map((folder) => path.join(absolutePath, folder)),
     files,
   )
-  if (manifest !== undefined) return fromManifest(manifest, files)
-  if (stat === undefined) throw new UsageError(`${place} is not there`, 1)
-  const wanted = `no ca.crt with a client certificate beside it, no ${ownPod} and no ${clientPod}`
-  throw new UsageError(`${place} has ${wanted}: is this a control plane of kubeadm?`, 1)
+  if (manifest !== undefined) return fieldsFromManifest(manifest, files)
+  if (stat === undefined) throw new UsageError(`${location} is not there`, 1)
+  const missingFiles = `no ca.crt with a client certificate beside it, no ${etcdManifest} and no ${apiServerManifest}`
+  throw new UsageError(`${location} has ${missingFiles}: is this a control plane of kubeadm?`, 1)
 }
 
-const ownPod = 'etcd.yaml'
-const clientPod = 'kube-apiserver.yaml'
+const etcdManifest = 'etcd.yaml'
+const apiServerManifest = 'kube-apiserver.yaml'
 
-async function firstThere(folders: readonly string[], files: Files): Promise<string | undefined> {
-  for (const name of [ownPod, clientPod]) {
+async function findManifest(folders: readonly string[], files: Files): Promise<string | undefined> {
+  for (const name of [etcdManifest, apiServerManifest]) {
     for (const folder of folders) {
       const manifest = path.join(folder, name)
       if (await files.exists(manifest)) return manifest
@@ -58,7 +62,7 @@ async function firstThere(folders: readonly string[], files: Files): Promise<str
 }
 
 /** The first may only ask; the server's own serves as a client's, too. */
-async function clientPair(folder: string, files: Files): Promise<Fields | undefined> {
+async function findClientKeyPair(folder: string, files: Files): Promise<ContextFields | undefined> {
   for (const name of ['healthcheck-client', 'server', 'peer']) {
     const [cert, key] = [path.join(folder, `${name}.crt`), path.join(folder, `${name}.key`)]
     if ((await files.exists(cert)) && (await files.exists(key))) return { cert, key }
@@ -66,11 +70,11 @@ async function clientPair(folder: string, files: Files): Promise<Fields | undefi
   return undefined
 }
 
-async function fromManifest(manifest: string, files: Files): Promise<Fields> {
-  const { endpoints, files: named, isClient } = await readPod(manifest, files)
-  const { cacert } = named
-  const pair = !isClient && cacert && (await clientPair(path.dirname(cacert), files))
-  return { endpoints, ...named, ...pair }
+async function fieldsFromManifest(manifest: string, files: Files): Promise<ContextFields> {
+  const { endpoints, files: tlsFiles, isClient } = await readPod(manifest, files)
+  const { cacert } = tlsFiles
+  const keyPair = !isClient && cacert && (await findClientKeyPair(path.dirname(cacert), files))
+  return { endpoints, ...tlsFiles, ...keyPair }
 }
 
 interface Pod {
@@ -82,46 +86,54 @@ interface Pod {
 }
 
 async function readPod(manifest: string, files: Files): Promise<Pod> {
-  const { containers, volumes } = specOf(await parsed(manifest, files))
-  const running = (program: string): Container | undefined =>
-    containers.find(({ words }) => path.basename(words[0] ?? '') === program)
-  const etcd = running('etcd')
-  const container = etcd ?? running('kube-apiserver')
+  const { containers, volumes } = parsePodSpec(await readManifest(manifest, files))
+  const findContainer = (program: string): Container | undefined =>
+    containers.find(({ argv }) => path.basename(argv[0] ?? '') === program)
+  const etcd = findContainer('etcd')
+  const container = etcd ?? findContainer('kube-apiserver')
   if (container === undefined) {
     throw new UsageError(`${manifest} is not a pod that runs etcd or kube-apiserver`, 1)
   }
   const flags = new Map(
-    container.words.flatMap((word) => {
-      const [, name, value] = /^--?([^=]+)=(.*)$/s.exec(word) ?? []
+    container.argv.flatMap((arg) => {
+      const [, name, value] = /^--?([^=]+)=(.*)$/s.exec(arg) ?? []
       return name === undefined ? [] : [[name, value ?? ''] as const]
     }),
   )
-  const onMachine = (flag: string): string | undefined => {
+  const hostPathOf = (flag: string): string | undefined => {
     const file = flags.get(flag)
-    const mount = container.mounts.find(({ at }) => file === at || file?.startsWith(`${at}/`))
+    const mount = container.mounts.find(
+      ({ mountPath }) => file === mountPath || file?.startsWith(`${mountPath}/`),
+    )
     const folder = mount && volumes.get(mount.name)
-    return mount && folder && file ? path.join(folder, file.slice(mount.at.length)) : file
+    return mount && folder && file ? path.join(folder, file.slice(mount.mountPath.length)) : file
   }
   const isClient = etcd === undefined
   return {
     isClient,
-    endpoints: isClient ? list(flags.get('etcd-servers') ?? defaultEndpoint) : ownUrls(flags),
+    endpoints: isClient
+      ? parseCsvList(flags.get('etcd-servers') ?? defaultEndpoint)
+      : memberClientUrls(flags),
     files: {
-      cacert: onMachine(isClient ? 'etcd-cafile' : 'trusted-ca-file'),
-      cert: onMachine(isClient ? 'etcd-certfile' : 'cert-file'),
-      key: onMachine(isClient ? 'etcd-keyfile' : 'key-file'),
+      cacert: hostPathOf(isClient ? 'etcd-cafile' : 'trusted-ca-file'),
+      cert: hostPathOf(isClient ? 'etcd-certfile' : 'cert-file'),
+      key: hostPathOf(isClient ? 'etcd-keyfile' : 'key-file'),
     },
   }
 }
 
 /** This machine first: the others are the same member by other ways. */
-function ownUrls(flags: ReadonlyMap<string, string>): readonly string[] {
+function memberClientUrls(flags: ReadonlyMap<string, string>): readonly string[] {
   const urls = flags.get('listen-client-urls') ?? flags.get('advertise-client-urls') ?? ''
-  const local = list(urls).filter((url) => /\/\/(127\.|localhost|\[::1\])/.test(url))
-  return local.length > 0 ? local : urls === '' ? [defaultEndpoint] : list(urls)
+  const loopbackUrls = parseCsvList(urls).filter((url) => /\/\/(127\.|localhost|\[::1\])/.test(url))
+  return loopbackUrls.length > 0
+    ? loopbackUrls
+    : urls === ''
+      ? [defaultEndpoint]
+      : parseCsvList(urls)
 }
 
-async function parsed(manifest: string, files: Files): Promise<unknown> {
+async function readManifest(manifest: string, files: Files): Promise<unknown> {
   try {
     return parse((await files.readFile(manifest)).toString())
   } catch (error) {
@@ -131,41 +143,45 @@ async function parsed(manifest: string, files: Files): Promise<unknown> {
 }
 
 interface Container {
-  readonly words: readonly string[]
-  readonly mounts: readonly { readonly name: string; readonly at: string }[]
+  readonly argv: readonly string[]
+  readonly mounts: readonly { readonly name: string; readonly mountPath: string }[]
 }
 
 /** What is needed of a pod, whatever else stands where. */
-function specOf(pod: unknown) {
-  const spec = field(pod, 'spec')
-  const containers = items(field(spec, 'containers')).map(
+function parsePodSpec(pod: unknown) {
+  const spec = getField(pod, 'spec')
+  const containers = asArray(getField(spec, 'containers')).map(
     (container): Container => ({
-      words: [...items(field(container, 'command')), ...items(field(container, 'args'))].map(
-        String,
-      ),
-      mounts: items(field(container, 'volumeMounts')).map((mount) => ({
-        name: String(field(mount, 'name')),
-        at: String(field(mount, 'mountPath')).replace(/\/$/, ''),
+      argv: [
+        ...asArray(getField(container, 'command')),
+        ...asArray(getField(container, 'args')),
+      ].map(String),
+      mounts: asArray(getField(container, 'volumeMounts')).map((mount) => ({
+        name: String(getField(mount, 'name')),
+        mountPath: String(getField(mount, 'mountPath')).replace(/\/$/, ''),
       })),
     }),
   )
   const volumes = new Map(
-    items(field(spec, 'volumes')).map((volume) => {
-      return [String(field(volume, 'name')), field(field(volume, 'hostPath'), 'path')] as const
+    asArray(getField(spec, 'volumes')).map((volume) => {
+      return [
+        String(getField(volume, 'name')),
+        getField(getField(volume, 'hostPath'), 'path'),
+      ] as const
     }),
   )
   return {
     containers,
-    volumes: { get: (name: string) => textOrNothing(volumes.get(name)) },
+    volumes: { get: (name: string) => asString(volumes.get(name)) },
   }
 }
 
-const textOrNothing = (value: unknown): string | undefined =>
+const asString = (value: unknown): string | undefined =>
   typeof value === 'string' ? value : undefined
 
-const field = (value: unknown, name: string): unknown =>
+const getField = (value: unknown, name: string): unknown =>
   typeof value === 'object' && value !== null
     ? Object.entries(value).find(([key]) => key === name)?.[1]
     : undefined
 
-const items = (value: unknown): readonly unknown[] => (Array.isArray(value) ? value : [])
+const asArray = (value: unknown): readonly unknown[] => (Array.isArray(value) ? value : [])

@@ -1,12 +1,12 @@
 // defrag --data-dir: for a member that does not run, because its disk or its quota is full, for
 // instance. etcdctl had it up to 3.5, etcdutl has it since.
 
-import { defragmentMember, type StoppedMemberParts } from '../../../data/snapshot/stopped-member.js'
-import { toolLog } from '../../../data/snapshot/tool-log.js'
-import { type CommandContext, CommandError, defineCommand } from '../../framework/context.js'
-import { type Declaration, ParseError } from '../../framework/parse.js'
+import { createEtcdutlLog } from '../../../data/snapshot/etcdutl-log.js'
+import { defragmentMember, type StoppedMemberDeps } from '../../../data/snapshot/stopped-member.js'
+import { type CommandContext, CommandError, defineCommand } from '../../framework/command.js'
+import { parseLocalPath } from '../../framework/flag-values.js'
+import { type ArgsDeclaration, ParseError } from '../../framework/parse.js'
 import { withSpinner } from '../../framework/progress-line.js'
-import { localPath } from '../../framework/values.js'
 import { humanSize } from '../../output/numbers.js'
 
 export interface OfflineOptions {
@@ -21,11 +21,11 @@ export interface OfflineFlags {
   timeout: number
 }
 
-export const withDataDir = <Flags>(command: Declaration<Flags>) =>
-  command.option('--data-dir <string>', 'directory of a stopped member', localPath, '')
+export const declareDataDirFlag = <Flags>(command: ArgsDeclaration<Flags>) =>
+  command.option('--data-dir <string>', 'directory of a stopped member', parseLocalPath, '')
 
 /** Throws a ParseError that names the flags without which etcdutl does nothing. */
-export function checkRequired(flags: Readonly<Record<string, string>>): void {
+export function checkRequiredFlags(flags: Readonly<Record<string, string>>): void {
   const missing = Object.keys(flags).filter((name) => flags[name] === '')
   if (missing.length === 0) return
   const names = missing.map((name) => `"${name}"`).join(', ')
@@ -38,16 +38,16 @@ export const offlineOptions = ({ dataDir, timeout }: OfflineFlags): Required<Off
 })
 
 /** Runs work on the directory with its progress for a person. A signal leaves it as it was. */
-export async function atStoppedMember<T>(
+export async function withStoppedMember<T>(
   ctx: CommandContext,
   { dataDir, timeoutMs = 0 }: OfflineOptions,
-  work: (parts: StoppedMemberParts) => Promise<T>,
+  action: (deps: StoppedMemberDeps) => Promise<T>,
 ): Promise<T> {
   ctx.catchInterrupts()
   const { files, clock, signal } = ctx
   try {
     return await withSpinner(ctx, `Rewriting the database in ${dataDir}`, (progress) =>
-      work({ files, clock, signal, timeoutMs, progress }),
+      action({ files, clock, signal, timeoutMs, progress }),
     )
   } catch (error) {
     if (!signal.aborted) throw error
@@ -58,10 +58,10 @@ export async function atStoppedMember<T>(
 export async function runOfflineDefrag(ctx: CommandContext, options: OfflineOptions) {
   const { dataDir } = options
   try {
-    const { before, after } = await atStoppedMember(ctx, options, (parts) =>
-      defragmentMember(dataDir, parts),
+    const { before, after } = await withStoppedMember(ctx, options, (deps) =>
+      defragmentMember(dataDir, deps),
     )
-    const log = toolLog(ctx)
+    const log = createEtcdutlLog(ctx)
     if (log === undefined) {
       const sizes = `${humanSize(after)}, before ${humanSize(before)}`
       ctx.warn(`Finished defragmenting etcd data[${dataDir}]: ${sizes}\n`)
@@ -73,15 +73,15 @@ export async function runOfflineDefrag(ctx: CommandContext, options: OfflineOpti
     })
   } catch (error) {
     if (error instanceof CommandError) throw error
-    const problem = `Failed to defragment etcd data[${dataDir}] (${(error as Error).message})`
-    throw new CommandError(problem, { exitCode: 1, cause: error })
+    const message = `Failed to defragment etcd data[${dataDir}] (${(error as Error).message})`
+    throw new CommandError(message, { exitCode: 1, cause: error })
   }
 }
 
 export const offlineDefragCommand = defineCommand({
-  words: withDataDir,
+  declareArgs: declareDataDirFlag,
   options(flags: OfflineFlags) {
-    checkRequired({ 'data-dir': flags.dataDir })
+    checkRequiredFlags({ 'data-dir': flags.dataDir })
     return offlineOptions(flags)
   },
   run: runOfflineDefrag,

@@ -6,150 +6,163 @@
 // takes no time worth speaking of: writes that come in the middle of a handover are lost, and their
 // clients wait for seconds to hear of it.
 
+import { isHealthy, isLeader, isVoter } from '../../../connection/diagnosis/cluster-health.js'
 import type { MemberView } from '../../../connection/diagnosis/cluster-view.js'
-import { isHealthy, isLeader, isVoter } from '../../../connection/diagnosis/majority.js'
-import { durationText } from '../../../protocol/etcd/duration.js'
-import { type CommandContext, CommandError } from '../../framework/context.js'
-import { messageOf, surveyed, withEndpoint } from '../../framework/endpoints.js'
+import { formatGoDuration } from '../../../protocol/etcd/duration.js'
+import { type CommandContext, CommandError } from '../../framework/command.js'
+import { errorMessage, surveyMembers, withEndpoint } from '../../framework/endpoints.js'
 import { humanSize } from '../../output/numbers.js'
 
 /** How long a member may take to catch up, and a new leader to be known to all. */
-const settleMsMax = 60_000
+const waitTimeoutMs = 60_000
 
 /** A wait that no client takes for a failure. */
-const holdUpMsMax = 1000
+const leaderPauseMsMax = 1000
 
 /** Between two looks at that. */
-const lookMs = 100
+const pollIntervalMs = 100
 
 export async function runRollingDefrag(ctx: CommandContext): Promise<void> {
-  let reports = await look(ctx)
-  checkHealthy(reports)
-  await ctx.write(planText(reports))
-  const waiting = new Set(reports.map(({ member }) => member.ID))
+  let views = await pollMembers(ctx)
+  checkHealthy(views)
+  await ctx.write(formatPlan(views))
+  const pendingIds = new Set(views.map(({ member }) => member.ID))
   let slowestMs = 0
-  while (waiting.size > 0) {
-    const next = nextOf(reports, waiting)
+  while (pendingIds.size > 0) {
+    const next = pickNextMember(views, pendingIds)
     try {
-      const isInTheWay = isLeader(next) && slowestMs > holdUpMsMax
-      const heir = isInTheWay ? heirOf(next, reports) : undefined
-      if (heir !== undefined) await handOver(ctx, next, heir)
-      const start = ctx.clock.now()
+      const shouldTransfer = isLeader(next) && slowestMs > leaderPauseMsMax
+      const successor = shouldTransfer ? pickSuccessor(next, views) : undefined
+      if (successor !== undefined) await transferLeadership(ctx, next, successor)
+      const startMs = ctx.clock.now()
       await defragment(ctx, next)
-      const tookMs = ctx.clock.now() - start
+      const tookMs = ctx.clock.now() - startMs
       slowestMs = Math.max(slowestMs, tookMs)
-      reports = await caughtUp(ctx, next)
-      await ctx.write(doneText(next, reports, tookMs))
+      views = await waitForCatchUp(ctx, next)
+      await ctx.write(formatMemberResult(next, views, tookMs))
     } catch (error) {
-      throw stopped(error, reports, waiting)
+      throw stoppedError(error, views, pendingIds)
     }
-    waiting.delete(next.member.ID)
+    pendingIds.delete(next.member.ID)
   }
 }
 
-const look = (ctx: CommandContext): Promise<readonly MemberView[]> =>
-  surveyed(ctx, { limitMs: ctx.globals.commandTimeoutMs })
+const pollMembers = (ctx: CommandContext): Promise<readonly MemberView[]> =>
+  surveyMembers(ctx, { timeoutMs: ctx.globals.commandTimeoutMs })
 
-const nameOf = ({ member: { name, ID } }: MemberView): string => name || BigInt(ID).toString(16)
+const memberName = ({ member: { name, ID } }: MemberView): string => name || BigInt(ID).toString(16)
 
-function checkHealthy(reports: readonly MemberView[]): void {
-  const ill = reports.find((report) => !isHealthy(report))
-  if (ill === undefined) return
-  const why = ill.problem ?? 'it knows of no leader'
-  throw new Error(`member ${nameOf(ill)} is not healthy: ${why}`)
+function checkHealthy(views: readonly MemberView[]): void {
+  const unhealthy = views.find((view) => !isHealthy(view))
+  if (unhealthy === undefined) return
+  const reason = unhealthy.problem ?? 'it knows of no leader'
+  throw new Error(`member ${memberName(unhealthy)} is not healthy: ${reason}`)
 }
 
 /** Who leads may change meanwhile, so the order is found anew each time. */
-function nextOf(reports: readonly MemberView[], waiting: ReadonlySet<string>): MemberView {
-  const left = reports.filter(({ member }) => waiting.has(member.ID))
-  const next = left.find((report) => !isLeader(report)) ?? left[0]
+function pickNextMember(views: readonly MemberView[], pendingIds: ReadonlySet<string>): MemberView {
+  const remaining = views.filter(({ member }) => pendingIds.has(member.ID))
+  const next = remaining.find((view) => !isLeader(view)) ?? remaining[0]
   if (next !== undefined) return next
   throw new Error('the members have changed')
 }
 
 /** The voter that has applied most; undefined for a leader that nobody can follow. */
-function heirOf(leader: MemberView, reports: readonly MemberView[]): MemberView | undefined {
-  const others = reports.filter((report) => report !== leader && isVoter(report))
-  return others.toSorted((one, other) => appliedBy(other) - appliedBy(one))[0]
+function pickSuccessor(leader: MemberView, views: readonly MemberView[]): MemberView | undefined {
+  const others = views.filter((view) => view !== leader && isVoter(view))
+  return others.toSorted((a, b) => appliedIndex(b) - appliedIndex(a))[0]
 }
 
-const appliedBy = ({ answer }: MemberView): number => Number(answer?.status.raftAppliedIndex ?? 0)
+const appliedIndex = ({ result }: MemberView): number =>
+  Number(result?.status.raftAppliedIndex ?? 0)
 
-function planText(reports: readonly MemberView[]): string {
-  const [leader] = reports.filter(isLeader)
-  const others = reports.filter((report) => report !== leader).map(nameOf)
+function formatPlan(views: readonly MemberView[]): string {
+  const [leader] = views.filter(isLeader)
+  const others = views.filter((view) => view !== leader).map(memberName)
   if (leader === undefined) return `One after the other: ${others.join(', ')}\n`
-  const name = nameOf(leader)
-  if (heirOf(leader, reports) === undefined) {
-    const last = [...others, name].join(', ')
-    return `${last}: nobody else can lead, so clients may have to wait\n`
+  const name = memberName(leader)
+  if (pickSuccessor(leader, views) === undefined) {
+    const order = [...others, name].join(', ')
+    return `${order}: nobody else can lead, so clients may have to wait\n`
   }
-  const limit = `${holdUpMsMax / 1000}s`
+  const limit = `${leaderPauseMsMax / 1000}s`
   return (
     `One after the other: ${others.join(', ')}, then ${name}, which leads. ` +
     `It hands over first if the others took longer than ${limit}\n`
   )
 }
 
-async function handOver(ctx: CommandContext, leader: MemberView, heir: MemberView): Promise<void> {
-  await withEndpoint(ctx, leader.answer?.endpoint ?? '', ({ maintenance }) =>
-    maintenance.moveLeader({ targetID: heir.member.ID }, ctx.commandBudget()()),
+async function transferLeadership(
+  ctx: CommandContext,
+  leader: MemberView,
+  successor: MemberView,
+): Promise<void> {
+  await withEndpoint(ctx, leader.result?.endpoint ?? '', ({ maintenance }) =>
+    maintenance.moveLeader({ targetID: successor.member.ID }, ctx.commandBudget()()),
   )
-  await settled(ctx, `every member follows ${nameOf(heir)}`, (reports) =>
-    reports.every(({ answer }) => answer?.status.leader === heir.member.ID),
+  await waitUntil(ctx, `every member follows ${memberName(successor)}`, (views) =>
+    views.every(({ result }) => result?.status.leader === successor.member.ID),
   )
-  await ctx.write(`${nameOf(leader)} has handed over to ${nameOf(heir)}\n`)
+  await ctx.write(`${memberName(leader)} has handed over to ${memberName(successor)}\n`)
 }
 
-async function defragment(ctx: CommandContext, { answer }: MemberView): Promise<void> {
-  const { commandTimeoutGiven, commandTimeoutMs } = ctx.globals
+async function defragment(ctx: CommandContext, { result }: MemberView): Promise<void> {
+  const { isCommandTimeoutSet, commandTimeoutMs } = ctx.globals
   // A call that is given up here goes on there, and the next member must not begin meanwhile.
-  const limit = commandTimeoutGiven ? { deadlineMs: commandTimeoutMs } : {}
-  await withEndpoint(ctx, answer?.endpoint ?? '', ({ maintenance }) =>
-    maintenance.defragment(limit),
+  const callOptions = isCommandTimeoutSet ? { deadlineMs: commandTimeoutMs } : {}
+  await withEndpoint(ctx, result?.endpoint ?? '', ({ maintenance }) =>
+    maintenance.defragment(callOptions),
   )
 }
 
 /** Up to what the cluster had agreed upon at the first look. */
-function caughtUp(ctx: CommandContext, done: MemberView): Promise<readonly MemberView[]> {
-  let target: number | undefined
-  return settled(ctx, `${nameOf(done)} has caught up`, (reports) => {
-    target ??= Math.max(...reports.map(({ answer }) => Number(answer?.status.raftIndex ?? 0)))
-    const now = same(done, reports)
-    return reports.every(isHealthy) && now !== undefined && appliedBy(now) >= target
+function waitForCatchUp(ctx: CommandContext, member: MemberView): Promise<readonly MemberView[]> {
+  let targetIndex: number | undefined
+  return waitUntil(ctx, `${memberName(member)} has caught up`, (views) => {
+    targetIndex ??= Math.max(...views.map(({ result }) => Number(result?.status.raftIndex ?? 0)))
+    const current = findSameMember(member, views)
+    return views.every(isHealthy) && current !== undefined && appliedIndex(current) >= targetIndex
   })
 }
 
-const same = ({ member }: MemberView, reports: readonly MemberView[]) =>
-  reports.find((report) => report.member.ID === member.ID)
+const findSameMember = ({ member }: MemberView, views: readonly MemberView[]) =>
+  views.find((view) => view.member.ID === member.ID)
 
-function doneText(before: MemberView, reports: readonly MemberView[], tookMs: number): string {
-  const sizeOf = (report: MemberView | undefined) => humanSize(report?.answer?.status.dbSize ?? 0)
-  const sizes = `${sizeOf(same(before, reports))}, before ${sizeOf(before)}`
-  const took = durationText(BigInt(Math.round(tookMs)) * 1_000_000n)
-  return `${nameOf(before)} is done: ${sizes}; took ${took}\n`
+function formatMemberResult(
+  before: MemberView,
+  views: readonly MemberView[],
+  tookMs: number,
+): string {
+  const sizeOf = (view: MemberView | undefined) => humanSize(view?.result?.status.dbSize ?? 0)
+  const sizes = `${sizeOf(findSameMember(before, views))}, before ${sizeOf(before)}`
+  const took = formatGoDuration(BigInt(Math.round(tookMs)) * 1_000_000n)
+  return `${memberName(before)} is done: ${sizes}; took ${took}\n`
 }
 
 /** Looks until it is so. @throws Error that names who is not healthy, or what did not come to be */
-async function settled(
+async function waitUntil(
   ctx: CommandContext,
-  what: string,
-  isSo: (reports: readonly MemberView[]) => boolean,
+  condition: string,
+  isMet: (views: readonly MemberView[]) => boolean,
 ): Promise<readonly MemberView[]> {
-  const end = ctx.clock.now() + settleMsMax
+  const deadlineMs = ctx.clock.now() + waitTimeoutMs
   while (true) {
-    const reports = await look(ctx)
-    if (isSo(reports)) return reports
-    if (ctx.clock.now() >= end) {
-      checkHealthy(reports)
-      throw new Error(`after ${settleMsMax / 1000}s it is still not true that ${what}`)
+    const views = await pollMembers(ctx)
+    if (isMet(views)) return views
+    if (ctx.clock.now() >= deadlineMs) {
+      checkHealthy(views)
+      throw new Error(`after ${waitTimeoutMs / 1000}s it is still not true that ${condition}`)
     }
-    await new Promise<void>((resolve) => ctx.clock.after(lookMs, resolve))
+    await new Promise<void>((resolve) => ctx.clock.after(pollIntervalMs, resolve))
   }
 }
 
-function stopped(error: unknown, reports: readonly MemberView[], waiting: ReadonlySet<string>) {
-  const left = reports.filter(({ member }) => waiting.has(member.ID)).map(nameOf)
-  const problem = `stopped: ${messageOf(error)}; not done: ${left.join(', ')}`
-  return new CommandError(problem, { exitCode: 1, cause: error })
+function stoppedError(
+  error: unknown,
+  views: readonly MemberView[],
+  pendingIds: ReadonlySet<string>,
+) {
+  const remaining = views.filter(({ member }) => pendingIds.has(member.ID)).map(memberName)
+  const message = `stopped: ${errorMessage(error)}; not done: ${remaining.join(', ')}`
+  return new CommandError(message, { exitCode: 1, cause: error })
 }

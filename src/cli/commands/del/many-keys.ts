@@ -3,19 +3,19 @@
 
 import { type KeyRange, openEnd } from '../../../connection/key-range.js'
 import type { DeleteRangeResponse } from '../../../protocol/etcd/gen/rpc.js'
-import type { CommandContext } from '../../framework/context.js'
-import { openedSource, withSource } from '../../framework/sources.js'
-import { newUndo } from '../../framework/undo.js'
+import type { CommandContext } from '../../framework/command.js'
+import { openCommandSource, withSource } from '../../framework/sources.js'
+import { createUndoRecorder } from '../../framework/undo.js'
 import type { Column } from '../../output/column.js'
-import { shownText } from '../../output/shown-text.js'
+import { displayText } from '../../output/display-text.js'
 
 /** More keys than this are asked about. */
-const unaskedKeysMax = 100
+const unconfirmedKeysMax = 100
 
-const namedKeysMax = 10
+const listedKeysMax = 10
 
 const columns: readonly Column<{ key: Buffer }>[] = [
-  { name: 'key', isLeft: true, value: ({ key }) => key },
+  { name: 'key', isLeftAligned: true, value: ({ key }) => key },
 ]
 
 export function printKeys(ctx: CommandContext, range: KeyRange): Promise<void> {
@@ -25,40 +25,40 @@ export function printKeys(ctx: CommandContext, range: KeyRange): Promise<void> {
 }
 
 /** Few keys need no question. */
-export async function isMeant(ctx: CommandContext, range: KeyRange): Promise<boolean> {
+export async function confirmDeletion(ctx: CommandContext, range: KeyRange): Promise<boolean> {
   if (range.range_end.length === 0) return true
   const isEverything = range.key.equals(openEnd) && range.range_end.equals(openEnd)
   const { kv } = await ctx.connect()
-  const request = { ...range, keys_only: true, limit: String(namedKeysMax) }
+  const request = { ...range, keys_only: true, limit: String(listedKeysMax) }
   // Who may delete keys need not be allowed to read them.
-  const answer = await kv.range(request, ctx.commandBudget()()).catch(() => undefined)
-  const count = Number(answer?.count ?? 0)
-  if (!isEverything && count <= unaskedKeysMax) return true
-  const names = (answer?.kvs ?? []).map(({ key }) => `  ${shownText(key)}\n`).join('')
-  const more = count > namedKeysMax ? `  and ${count - namedKeysMax} more\n` : ''
+  const response = await kv.range(request, ctx.commandBudget()()).catch(() => undefined)
+  const count = Number(response?.count ?? 0)
+  if (!isEverything && count <= unconfirmedKeysMax) return true
+  const names = (response?.kvs ?? []).map(({ key }) => `  ${displayText(key)}\n`).join('')
+  const more = count > listedKeysMax ? `  and ${count - listedKeysMax} more\n` : ''
   ctx.warn(names + more)
-  const what = isEverything ? 'EVERY key' : `these ${count} keys`
-  const size = isEverything && answer !== undefined ? ` (${count})` : ''
-  return ctx.confirm(`Delete ${what}${size} of ${(await ctx.endpoints()).join(', ')}?`)
+  const keysLabel = isEverything ? 'EVERY key' : `these ${count} keys`
+  const countSuffix = isEverything && response !== undefined ? ` (${count})` : ''
+  return ctx.confirm(`Delete ${keysLabel}${countSuffix} of ${(await ctx.endpoints()).join(', ')}?`)
 }
 
 /** What the keys held is read from the revision before, which the cluster still has for a while. */
-export async function tellUndo(
+export async function printUndoCommand(
   ctx: CommandContext,
   range: KeyRange,
   { header }: DeleteRangeResponse,
 ): Promise<void> {
   const revision = Number(header?.revision)
-  const where = { clusterId: header?.cluster_id ?? '0', revision }
-  const undo = newUndo(ctx)
+  const commit = { clusterId: header?.cluster_id ?? '0', revision }
+  const undo = createUndoRecorder(ctx)
   try {
-    const older = await openedSource(ctx, { kind: 'cluster', revision: revision - 1 })
-    for await (const pairs of older.pairs(range, { detail: 'values' })) {
-      const keys = pairs.map((before) => ({ key: before.key, before, isDeleted: true }))
-      if (!(await undo.add(keys, where))) break
+    const previousState = await openCommandSource(ctx, { kind: 'cluster', revision: revision - 1 })
+    for await (const kvs of previousState.pairs(range, { detail: 'values' })) {
+      const keys = kvs.map((before) => ({ key: before.key, before, isDeleted: true }))
+      if (!(await undo.add(keys, commit))) break
     }
   } catch (error) {
-    undo.fail(where, error)
+    undo.fail(commit, error)
   }
-  await undo.tell()
+  await undo.finish()
 }

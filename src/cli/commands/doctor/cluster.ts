@@ -4,144 +4,173 @@
 
 import type { Connection } from '../../../connection/connect.js'
 import {
-  doorsAt,
-  doorsOf,
-  knownMembers,
-  type Looker,
+  assessQuorum,
+  diagnoseNoSpaceAlarm,
+  diagnoseUnformedCluster,
+} from '../../../connection/diagnosis/cluster-health.js'
+import {
+  indexEndpointViews,
   type MemberView,
+  queryEndpoints,
+  queryKnownMembers,
+  type StatusQueryDeps,
 } from '../../../connection/diagnosis/cluster-view.js'
-import type { Seen } from '../../../connection/diagnosis/diagnosis.js'
-import { seenIn } from '../../../connection/diagnosis/evidence.js'
-import { agreement, fullness, waitingForOthers } from '../../../connection/diagnosis/majority.js'
-import { serversWords } from '../../../connection/errors.js'
+import { diagnoseError } from '../../../connection/diagnosis/diagnose-failure.js'
+import type { Observation } from '../../../connection/diagnosis/diagnosis.js'
+import { serverMessageOf } from '../../../connection/errors.js'
 import { GuardError } from '../../../connection/guard.js'
 import type { StatusResponse } from '../../../protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
-import type { CommandContext } from '../../framework/context.js'
+import type { CommandContext } from '../../framework/command.js'
 import type { EndpointReport } from './endpoint.js'
-import { type Finding, fine, wrong } from './finding.js'
+import { type Finding, okFinding, problemFinding } from './finding.js'
 
-export async function clusterFindings(
+export async function checkCluster(
   ctx: CommandContext,
   reports: readonly EndpointReport[],
-  looker: Looker,
+  probeDeps: StatusQueryDeps,
 ): Promise<readonly Finding[]> {
-  const [refusal] = reports.flatMap(({ refusals }) => refusals)
-  if (refusal !== undefined) return [wrong(refusal)]
+  const [rejection] = reports.flatMap(({ rejections }) => rejections)
+  if (rejection !== undefined) return [problemFinding(rejection)]
   const views = reports.map(({ view }) => view)
-  const members = await knownMembers(doorsOf(views), looker)
-  const { voterCount, answeringCount, toleratedCount, leader, ...agreed } = agreement(members)
-  const seen = members.length === 0 ? waitingForOthers(views) : agreed.seen
+  const members = await queryKnownMembers(indexEndpointViews(views), probeDeps)
+  const { voterCount, respondingCount, toleratedCount, leader, ...quorum } = assessQuorum(members)
+  const symptoms = members.length === 0 ? diagnoseUnformedCluster(views) : quorum.observations
   const findings: Finding[] = []
-  if (members.length > 0 && voterCount === 0 && seen.length === 0) {
-    findings.push(fine('quorum', 'this server does not list its members'))
-  } else if (answeringCount === voterCount && voterCount > 0) {
-    const more = toleratedCount === 0 ? 'none' : String(toleratedCount)
-    findings.push(fine('quorum', `all ${voterCount} members answer, and ${more} may fail`))
+  if (members.length > 0 && voterCount === 0 && symptoms.length === 0) {
+    findings.push(okFinding('quorum', 'this server does not list its members'))
+  } else if (respondingCount === voterCount && voterCount > 0) {
+    const toleratedText = toleratedCount === 0 ? 'none' : String(toleratedCount)
+    findings.push(
+      okFinding('quorum', `all ${voterCount} members answer, and ${toleratedText} may fail`),
+    )
   }
-  if (leader !== undefined) findings.push(fine('leader', leader))
+  if (leader !== undefined) findings.push(okFinding('leader', leader))
   const user = ctx.globals.user.replace(/:.*/s, '')
   const facts = { where: reports.map(({ endpoint }) => endpoint).join(', '), user }
-  findings.push(...seen.map((one) => wrong(located(one, facts))))
+  findings.push(...symptoms.map((symptom) => problemFinding(withDefaultFacts(symptom, facts))))
   // Nobody decides: there is nothing more to be had.
   if (findings.some(({ result }) => result === 'failure')) return findings
   try {
     const connection = await ctx.connect()
-    const asking = { ctx, connection, facts, members }
-    const parts = await Promise.all([
-      identity(asking),
-      alarms(asking),
-      keptHistory(connection, views.find(({ answer }) => answer)?.answer?.status, looker.limitMs),
+    const deps = { ctx, connection, facts, members }
+    const findingGroups = await Promise.all([
+      checkLogin(deps),
+      checkAlarms(deps),
+      checkHistory(
+        connection,
+        views.find(({ result: response }) => response)?.result?.status,
+        probeDeps.timeoutMs,
+      ),
     ])
     // By themselves, and on a connection that stands: their time is what counts.
-    const times = [...(await timed(asking, 'read')), ...(await timed(asking, 'write'))]
-    return await lookedAtAgain([...findings, ...parts.flat(), ...times], reports, looker)
+    const latencyFindings = [
+      ...(await checkLatency(deps, 'read')),
+      ...(await checkLatency(deps, 'write')),
+    ]
+    return await recheckAfterTimeout(
+      [...findings, ...findingGroups.flat(), ...latencyFindings],
+      reports,
+      probeDeps,
+    )
   } catch (error) {
-    return await lookedAtAgain(withReasons(findings, whyNot(error, facts)), reports, looker)
+    return await recheckAfterTimeout(
+      withReasons(findings, findingsForError(error, facts)),
+      reports,
+      probeDeps,
+    )
   }
 }
 
 /** A full disk was seen already, with the name of its member; now a call has failed for it. */
 function withReasons(findings: readonly Finding[], reasons: readonly Finding[]): Finding[] {
-  const isDisk = ({ problem }: Finding): boolean => problem === 'diskFull'
-  if (!findings.some(isDisk) || !reasons.some(isDisk)) return [...findings, ...reasons]
-  return findings.map((one) => (isDisk(one) ? { ...one, result: 'failure' } : one))
+  const isDiskFull = ({ problem }: Finding): boolean => problem === 'diskFull'
+  if (!findings.some(isDiskFull) || !reasons.some(isDiskFull)) return [...findings, ...reasons]
+  return findings.map((finding) =>
+    isDiskFull(finding) ? { ...finding, result: 'failure' } : finding,
+  )
 }
 
-const located = (seen: Seen, facts: Seen['facts']): Seen => ({
-  ...seen,
-  facts: { ...facts, ...seen.facts },
+const withDefaultFacts = (symptom: Observation, facts: Observation['facts']): Observation => ({
+  ...symptom,
+  facts: { ...facts, ...symptom.facts },
 })
 
 /** Members name a leader for a while after they have lost it. What took too long may say that. */
-async function lookedAtAgain(
+async function recheckAfterTimeout(
   findings: readonly Finding[],
   reports: readonly EndpointReport[],
-  looker: Looker,
+  probeDeps: StatusQueryDeps,
 ): Promise<readonly Finding[]> {
   if (!findings.some(({ problem }) => problem === 'tooSlow')) return findings
   const endpoints = reports.map(({ endpoint }) => endpoint)
-  const { seen } = agreement(await knownMembers(doorsAt(endpoints, looker), looker))
+  const { observations: symptoms } = assessQuorum(
+    await queryKnownMembers(queryEndpoints(endpoints, probeDeps), probeDeps),
+  )
   const facts = { where: endpoints.join(', ') }
-  const reasons = seen.filter(({ isSpared }) => !isSpared).map((one) => wrong(located(one, facts)))
+  const reasons = symptoms
+    .filter(({ isTolerated }) => !isTolerated)
+    .map((symptom) => problemFinding(withDefaultFacts(symptom, facts)))
   if (reasons.length === 0) return findings
   const others = findings.filter(({ problem, step }) => problem !== 'tooSlow' && step !== 'leader')
   return [...others, ...reasons]
 }
 
-interface Asking {
+interface ClusterCheckDeps {
   readonly ctx: CommandContext
   readonly connection: Connection
-  readonly facts: Seen['facts']
+  readonly facts: Observation['facts']
   readonly members: readonly MemberView[]
 }
 
 /** A failure that the table does not know is mostly one of time: the connection stands. */
-function whyNot(error: unknown, facts: Seen['facts']): Finding[] {
-  const seen = seenIn(error, facts)
-  if (seen.length > 0) return seen.map((one) => wrong(one))
-  const detail = serversWords(error)
-  if (detail === undefined) return [wrong({ sign: 'tooSlow', facts })]
-  return [wrong({ sign: 'other', facts: { ...facts, detail } })]
+function findingsForError(error: unknown, facts: Observation['facts']): Finding[] {
+  const symptoms = diagnoseError(error, facts)
+  if (symptoms.length > 0) return symptoms.map((symptom) => problemFinding(symptom))
+  const detail = serverMessageOf(error)
+  if (detail === undefined) return [problemFinding({ symptom: 'tooSlow', facts })]
+  return [problemFinding({ symptom: 'other', facts: { ...facts, detail } })]
 }
 
 /** Kine says so of what Kubernetes does not need. */
 const isUnsupported = (error: unknown): boolean =>
-  /not supported|unsupported|not implemented/.test(serversWords(error) ?? '')
+  /not supported|unsupported|not implemented/.test(serverMessageOf(error) ?? '')
 
-async function identity({ connection, facts }: Asking): Promise<Finding[]> {
-  const limit = { deadlineMs: questionMs }
+async function checkLogin({ connection, facts }: ClusterCheckDeps): Promise<Finding[]> {
+  const callOptions = { deadlineMs: requestTimeoutMs }
   const { auth } = connection
   const { user: name = '' } = facts
-  const isEnabled = await isAuthOn(auth, limit)
-  if (isEnabled === undefined) return [fine('login', 'this version does not say')]
+  const isEnabled = await isAuthEnabled(auth, callOptions)
+  if (isEnabled === undefined) return [okFinding('login', 'this version does not say')]
   if (!isEnabled) {
-    return name === '' ? [fine('login', 'not needed')] : [wrong({ sign: 'authOff', facts })]
+    return name === ''
+      ? [okFinding('login', 'not needed')]
+      : [problemFinding({ symptom: 'authOff', facts })]
   }
-  const login = fine('login', name === '' ? 'accepted' : `accepted as ${name}`)
+  const login = okFinding('login', name === '' ? 'accepted' : `accepted as ${name}`)
   if (name === '') return [login]
   try {
-    const { roles } = await auth.userGet({ name }, limit)
-    if (roles.includes('root')) return [login, fine('permissions', 'all, by the role root')]
-    const answers = await Promise.all(roles.map((role) => auth.roleGet({ role }, limit)))
-    const count = answers.reduce((sum, { perm }) => sum + perm.length, 0)
-    if (count === 0) return [login, wrong({ sign: 'permissionDenied', facts })]
-    return [login, fine('permissions', `${count}, by the roles ${roles.join(', ')}`)]
+    const { roles } = await auth.userGet({ name }, callOptions)
+    if (roles.includes('root')) return [login, okFinding('permissions', 'all, by the role root')]
+    const responses = await Promise.all(roles.map((role) => auth.roleGet({ role }, callOptions)))
+    const count = responses.reduce((sum, { perm }) => sum + perm.length, 0)
+    if (count === 0) return [login, problemFinding({ symptom: 'permissionDenied', facts })]
+    return [login, okFinding('permissions', `${count}, by the roles ${roles.join(', ')}`)]
   } catch (error) {
-    return [login, ...whyNot(error, facts)]
+    return [login, ...findingsForError(error, facts)]
   }
 }
 
 /** Etcd 3.4 has no call for it, but says so to whoever wants to log in. */
-async function isAuthOn(auth: Connection['auth'], limit: { deadlineMs: number }) {
+async function isAuthEnabled(auth: Connection['auth'], callOptions: { deadlineMs: number }) {
   try {
-    return (await auth.authStatus(limit)).enabled
+    return (await auth.authStatus(callOptions)).enabled
   } catch {
-    const refusal = await auth
-      .authenticate({ name: '', password: '' }, limit)
+    const rejection = await auth
+      .authenticate({ name: '', password: '' }, callOptions)
       .catch((error) => error)
-    if (!(refusal instanceof EtcdError)) return undefined
-    return refusal.code !== 'authNotEnabled'
+    if (!(rejection instanceof EtcdError)) return undefined
+    return rejection.code !== 'authNotEnabled'
   }
 }
 
@@ -156,15 +185,15 @@ const slowMs = 100
  * instead of putting, so that the quota has nothing against it, even in a database that is full,
  * and raises no alarm. As it could write, it takes the way through the log.
  */
-const questions = {
-  read: ({ kv }: Connection, limit: { deadlineMs: number }) => kv.range({ key }, limit),
-  write: ({ kv }: Connection, limit: { deadlineMs: number }) =>
+const probeRequests = {
+  read: ({ kv }: Connection, callOptions: { deadlineMs: number }) => kv.range({ key }, callOptions),
+  write: ({ kv }: Connection, callOptions: { deadlineMs: number }) =>
     kv.txn(
       {
         compare: [{ key, target: compareVersion, result: compareLess, version: '0' }],
         success: [{ request_delete_range: { key } }],
       },
-      limit,
+      callOptions,
     ),
 }
 
@@ -173,55 +202,64 @@ const compareVersion = 0
 const compareLess = 2
 
 /** No person waits for longer to hear that it takes long. */
-const questionMs = 5000
+const requestTimeoutMs = 5000
 
-async function timed({ ctx, connection, facts }: Asking, what: 'read' | 'write') {
-  const start = ctx.clock.now()
+async function checkLatency(
+  { ctx, connection, facts }: ClusterCheckDeps,
+  operation: 'read' | 'write',
+) {
+  const startMs = ctx.clock.now()
   try {
-    await questions[what](connection, { deadlineMs: questionMs })
+    await probeRequests[operation](connection, { deadlineMs: requestTimeoutMs })
   } catch (error) {
-    if (error instanceof GuardError) return [fine(what, 'not tried: the context forbids it')]
-    const seen = seenIn(error, facts)
+    if (error instanceof GuardError)
+      return [okFinding(operation, 'not tried: the context forbids it')]
+    const symptoms = diagnoseError(error, facts)
     // To refuse it, the members have agreed on who may do it: it went all the way.
     if (isUnsupported(error))
-      return [fine(what, `this server does not take it: ${serversWords(error)}`)]
-    if (!seen.some(({ sign }) => sign === 'permissionDenied')) return whyNot(error, facts)
+      return [okFinding(operation, `this server does not take it: ${serverMessageOf(error)}`)]
+    if (!symptoms.some(({ symptom }) => symptom === 'permissionDenied'))
+      return findingsForError(error, facts)
   }
-  const ms = (ctx.clock.now() - start).toFixed(1)
-  if (Number(ms) <= slowMs) return [fine(what, `${ms} ms`)]
-  const sign = what === 'read' ? 'slowRead' : 'slowWrite'
-  return [wrong({ sign, facts: { ...facts, ms } })]
+  const ms = (ctx.clock.now() - startMs).toFixed(1)
+  if (Number(ms) <= slowMs) return [okFinding(operation, `${ms} ms`)]
+  const sign = operation === 'read' ? 'slowRead' : 'slowWrite'
+  return [problemFinding({ symptom: sign, facts: { ...facts, ms } })]
 }
 
-async function alarms({ connection, facts, members }: Asking): Promise<Finding[]> {
-  const limit = { deadlineMs: questionMs }
-  const answer = await connection.maintenance.alarm({ action: 0 }, limit).catch((error) => {
+async function checkAlarms({ connection, facts, members }: ClusterCheckDeps): Promise<Finding[]> {
+  const callOptions = { deadlineMs: requestTimeoutMs }
+  const response = await connection.maintenance.alarm({ action: 0 }, callOptions).catch((error) => {
     if (!isUnsupported(error)) throw error
     return undefined
   })
-  if (answer === undefined) return [fine('alarms', 'this server has none')]
-  const kinds = new Set(answer.alarms.map(({ alarm }) => alarm))
-  const found: Finding[] = []
-  if (kinds.has(1)) found.push(wrong(fullness(members)))
-  if (kinds.has(2)) found.push(wrong({ sign: 'corrupt', facts }))
-  return found.length > 0 ? found : [fine('alarms', 'none')]
+  if (response === undefined) return [okFinding('alarms', 'this server has none')]
+  const alarmTypes = new Set(response.alarms.map(({ alarm }) => alarm))
+  const findings: Finding[] = []
+  if (alarmTypes.has(1)) findings.push(problemFinding(diagnoseNoSpaceAlarm(members)))
+  if (alarmTypes.has(2)) findings.push(problemFinding({ symptom: 'corrupt', facts }))
+  return findings.length > 0 ? findings : [okFinding('alarms', 'none')]
 }
 
 /** Counts of revisions that are asked for. */
-const counts = [10_000, 100_000, 1_000_000, 10_000_000]
+const historyDepths = [10_000, 100_000, 1_000_000, 10_000_000]
 
 /** Kubernetes makes as many in a day or two, and compacts every five minutes. */
-const manyCount = 1_000_000
+const longHistoryRevisions = 1_000_000
 
-async function keptHistory(
+async function checkHistory(
   { kv }: Connection,
   status: StatusResponse | undefined,
   deadlineMs: number,
 ): Promise<Finding[]> {
-  const now = Number(status?.header?.revision ?? 0)
-  const isKept = async (count: number): Promise<boolean | undefined> => {
-    if (count >= now) return false
-    const request = { key: Buffer.from('\0'), revision: String(now - count), serializable: true }
+  const currentRevision = Number(status?.header?.revision ?? 0)
+  const isRetained = async (count: number): Promise<boolean | undefined> => {
+    if (count >= currentRevision) return false
+    const request = {
+      key: Buffer.from('\0'),
+      revision: String(currentRevision - count),
+      serializable: true,
+    }
     try {
       await kv.range(request, { deadlineMs })
       return true
@@ -229,12 +267,17 @@ async function keptHistory(
       return error instanceof EtcdError && error.code === 'compacted' ? false : undefined
     }
   }
-  const answers = await Promise.all(counts.map(isKept))
-  if (answers.includes(undefined)) return [fine('history', 'this user may not see it')]
-  const most = counts.findLast((_, index) => answers[index]) ?? 0
-  if (most >= manyCount) {
-    return [wrong({ sign: 'longHistory', facts: { count: most.toLocaleString('en') } })]
+  const responses = await Promise.all(historyDepths.map(isRetained))
+  if (responses.includes(undefined)) return [okFinding('history', 'this user may not see it')]
+  const deepestRetained = historyDepths.findLast((_, index) => responses[index]) ?? 0
+  if (deepestRetained >= longHistoryRevisions) {
+    return [
+      problemFinding({
+        symptom: 'longHistory',
+        facts: { count: deepestRetained.toLocaleString('en') },
+      }),
+    ]
   }
-  const next = counts.find((count) => count > most) ?? most
-  return [fine('history', `fewer than ${next.toLocaleString('en')} old revisions`)]
+  const upperBound = historyDepths.find((count) => count > deepestRetained) ?? deepestRetained
+  return [okFinding('history', `fewer than ${upperBound.toLocaleString('en')} old revisions`)]
 }

@@ -4,119 +4,149 @@
 import { isIP } from 'node:net'
 import {
   type EndpointView,
-  endpointView,
-  type Looker,
+  queryEndpoint,
+  type StatusQueryDeps,
 } from '../../../connection/diagnosis/cluster-view.js'
-import { diagnosis, type Seen, type Step, steps } from '../../../connection/diagnosis/diagnosis.js'
-import { lookedInto, seenIn } from '../../../connection/diagnosis/evidence.js'
-import { endpointPort, type PortView } from '../../../connection/diagnosis/port-view.js'
-import { tlsSettings } from '../../framework/connecting.js'
-import type { CommandContext } from '../../framework/context.js'
-import { type Finding, fine, wrong } from './finding.js'
+import { diagnoseError, refineObservation } from '../../../connection/diagnosis/diagnose-failure.js'
+import {
+  type DiagnosisStep,
+  diagnose,
+  diagnosisSteps,
+  type Observation,
+} from '../../../connection/diagnosis/diagnosis.js'
+import { inspectEndpoint, type PortInfo } from '../../../connection/diagnosis/http-probe.js'
+import type { CommandContext } from '../../framework/command.js'
+import { tlsSettings } from '../../framework/connect-options.js'
+import { type Finding, okFinding, problemFinding } from './finding.js'
 
 export interface EndpointReport {
   readonly endpoint: string
   readonly view: EndpointView
-  readonly port: PortView | undefined
+  readonly port: PortInfo | undefined
   readonly findings: readonly Finding[]
   /** A member of etcd answers there, or a proxy, be it with a refusal. */
   readonly isReached: boolean
   /** What the member has against the caller. */
-  readonly refusals: readonly Seen[]
+  readonly rejections: readonly Observation[]
 }
 
-export async function examined(
+export async function checkEndpoint(
   ctx: CommandContext,
   endpoint: string,
-  looker: Looker,
+  probeDeps: StatusQueryDeps,
 ): Promise<EndpointReport> {
-  const view = await endpointView(endpoint, looker)
+  const view = await queryEndpoint(endpoint, probeDeps)
   const user = ctx.globals.user.replace(/:.*/s, '')
   const settings = tlsSettings(ctx.globals)
-  const around = { clock: ctx.clock, lookup: ctx.lookup, settings }
-  const seen = await Promise.all(
-    seenIn(view.error, { where: endpoint, user }).map((one) => lookedInto(one, endpoint, around)),
+  const diagnosisDeps = { clock: ctx.clock, lookup: ctx.lookup, settings }
+  const symptoms = await Promise.all(
+    diagnoseError(view.error, { where: endpoint, user }).map((symptom) =>
+      refineObservation(symptom, endpoint, diagnosisDeps),
+    ),
   )
-  const obstacle = seen.find((one) => indexOf(one) <= lastStep)
-  const refusals = seen.filter((one) => one !== obstacle)
+  const connectFailure = symptoms.find((symptom) => stepIndex(symptom) <= lastStepIndex)
+  const rejections = symptoms.filter((symptom) => symptom !== connectFailure)
   // Without an address there is no port to look at.
-  const hasAddress = obstacle === undefined || indexOf(obstacle) > steps.indexOf('address')
-  const place = hasAddress ? await portThere(ctx, endpoint, looker) : undefined
-  const failedAt = obstacle === undefined ? lastStep + 1 : indexOf(obstacle)
-  const below = place === undefined ? [] : seenBelow(endpoint, place)
-  const findings = below.filter(({ step }) => steps.indexOf(step) < failedAt)
-  if (obstacle !== undefined) findings.push(wrong(obstacle, endpoint))
-  else if (view.answer !== undefined) findings.push(version(endpoint, view.answer.status.version))
+  const hasAddress =
+    connectFailure === undefined || stepIndex(connectFailure) > diagnosisSteps.indexOf('address')
+  const portProbe = hasAddress ? await probeEndpointPort(ctx, endpoint, probeDeps) : undefined
+  const failedStepIndex =
+    connectFailure === undefined ? lastStepIndex + 1 : stepIndex(connectFailure)
+  const transportSteps = portProbe === undefined ? [] : transportFindings(endpoint, portProbe)
+  const findings = transportSteps.filter(
+    ({ step }) => diagnosisSteps.indexOf(step) < failedStepIndex,
+  )
+  if (connectFailure !== undefined) findings.push(problemFinding(connectFailure, endpoint))
+  else if (view.result !== undefined)
+    findings.push(checkVersion(endpoint, view.result.status.version))
   const isReached =
-    view.answer !== undefined || refusals.length > 0 || (!obstacle && view.members.length > 0)
-  if (!isReached && obstacle === undefined) {
+    view.result !== undefined ||
+    rejections.length > 0 ||
+    (!connectFailure && view.members.length > 0)
+  if (!isReached && connectFailure === undefined) {
     const detail = view.error instanceof Error ? view.error.message : 'no answer'
-    findings.push(wrong({ sign: 'other', facts: { where: endpoint, detail } }, endpoint))
+    findings.push(
+      problemFinding({ symptom: 'other', facts: { where: endpoint, detail } }, endpoint),
+    )
   }
-  return { endpoint, view, port: place?.view, findings, isReached, refusals }
+  return { endpoint, view, port: portProbe?.view, findings, isReached, rejections }
 }
 
-const lastStep = steps.indexOf('version')
-const indexOf = (seen: Seen): number => steps.indexOf(diagnosis(seen).step)
+const lastStepIndex = diagnosisSteps.indexOf('version')
+const stepIndex = (symptom: Observation): number => diagnosisSteps.indexOf(diagnose(symptom).step)
 
-type PortSeen = NonNullable<Awaited<ReturnType<typeof endpointPort>>>
+type PortProbe = NonNullable<Awaited<ReturnType<typeof inspectEndpoint>>>
 
-async function portThere(
+async function probeEndpointPort(
   { globals, lookup }: CommandContext,
   endpoint: string,
-  { clock, limitMs }: Looker,
-): Promise<PortSeen | undefined> {
-  const parts = { clock, lookup, limitMs }
+  { clock, timeoutMs }: StatusQueryDeps,
+): Promise<PortProbe | undefined> {
+  const deps = { clock, lookup, timeoutMs }
   // Files that cannot be read are a finding already.
-  return endpointPort(endpoint, tlsSettings(globals), parts).catch(() => undefined)
+  return inspectEndpoint(endpoint, tlsSettings(globals), deps).catch(() => undefined)
 }
 
-function seenBelow(endpoint: string, { address, isSecure, view }: PortSeen): Finding[] {
-  const ok = (step: Step, seen: string): Finding => fine(step, seen, endpoint)
+function transportFindings(endpoint: string, { address, isSecure, view }: PortProbe): Finding[] {
+  const ok = (step: DiagnosisStep, description: string): Finding =>
+    okFinding(step, description, endpoint)
   const { ip = 'an address', connectMs } = view
   const findings: Finding[] = []
   if ('path' in address) findings.push(ok('name', 'a socket file'), ok('address', address.path))
   else {
-    const isAddress = isIP(address.host) !== 0
+    const isIpAddress = isIP(address.host) !== 0
     findings.push(
-      ok('name', isAddress ? 'an IP address' : `${address.host} leads to ${ip}`),
-      ok('address', isAddress ? address.host : ip),
+      ok('name', isIpAddress ? 'an IP address' : `${address.host} leads to ${ip}`),
+      ok('address', isIpAddress ? address.host : ip),
     )
   }
   if (connectMs !== undefined) findings.push(ok('tcp', `connected in ${connectMs.toFixed(1)} ms`))
-  findings.push(ok('tls', isSecure ? chainText(view) : 'not used'), ...expiring(endpoint, view))
+  findings.push(
+    ok('tls', isSecure ? describeCertificateChain(view) : 'not used'),
+    ...checkCertificateExpiry(endpoint, view),
+  )
   findings.push(ok('http2', 'spoken'))
   return findings
 }
 
-function chainText({ chain }: PortView): string {
-  const [server, ...above] = chain
+function describeCertificateChain({ chain }: PortInfo): string {
+  const [server, ...issuers] = chain
   if (server === undefined) return 'used'
   const names = (server.subjectAltName ?? '').replace(/DNS:|IP Address:/g, '')
-  const signers = above.map(({ subject }) => oneLine(subject))
-  const signed = signers.length > 0 ? signers.join(', ') : oneLine(server.issuer)
-  return `certificate for ${names}, valid until ${dayOf(server.validTo)}, signed by ${signed}`
+  const signers = issuers.map(({ subject }) => oneLine(subject))
+  const signedBy = signers.length > 0 ? signers.join(', ') : oneLine(server.issuer)
+  return `certificate for ${names}, valid until ${formatDate(server.validTo)}, signed by ${signedBy}`
 }
 
 const oneLine = (name: string | undefined): string => (name ?? '').replace(/\n/g, ', ')
-const dayOf = (date: string): string => new Date(date).toISOString().slice(0, 10)
+const formatDate = (date: string): string => new Date(date).toISOString().slice(0, 10)
 
 /** Time enough to renew a certificate in working hours. */
-const soonMs = 30 * 24 * 60 * 60 * 1000
+const expiryWarningMs = 30 * 24 * 60 * 60 * 1000
 
-function expiring(endpoint: string, { chain, clock }: PortView): Finding[] {
-  const [next] = chain.map(({ validTo }) => validTo).sort((a, b) => Date.parse(a) - Date.parse(b))
-  if (next === undefined || clock === undefined) return []
-  if (Date.parse(next) - clock.hereMs > soonMs) return []
-  return [wrong({ sign: 'expiresSoon', facts: { where: endpoint, date: dayOf(next) } }, endpoint)]
+function checkCertificateExpiry(endpoint: string, { chain, clock }: PortInfo): Finding[] {
+  const [earliestExpiry] = chain
+    .map(({ validTo }) => validTo)
+    .sort((a, b) => Date.parse(a) - Date.parse(b))
+  if (earliestExpiry === undefined || clock === undefined) return []
+  if (Date.parse(earliestExpiry) - clock.localMs > expiryWarningMs) return []
+  return [
+    problemFinding(
+      { symptom: 'expiresSoon', facts: { where: endpoint, date: formatDate(earliestExpiry) } },
+      endpoint,
+    ),
+  ]
 }
 
 /** The oldest minor version of etcd 3 that still gets fixes. */
 const oldestMinor = 5
 
-function version(endpoint: string, text: string): Finding {
+function checkVersion(endpoint: string, text: string): Finding {
   const [major = 0, minor = 0] = text.split('.').map(Number)
   const isOld = major < 3 || (major === 3 && minor < oldestMinor)
-  if (!isOld) return fine('version', `etcd ${text}`, endpoint)
-  return wrong({ sign: 'oldServer', facts: { where: endpoint, version: text } }, endpoint)
+  if (!isOld) return okFinding('version', `etcd ${text}`, endpoint)
+  return problemFinding(
+    { symptom: 'oldServer', facts: { where: endpoint, version: text } },
+    endpoint,
+  )
 }

@@ -1,75 +1,82 @@
 // files.ts: doctor --from: are the files of a member or a snapshot sound, which etcd opens them,
 // and what would an upgrade trip over? Each trap is a bug of a release of etcd that left its mark
 // in the files; what follows from it was seen by starting the next versions on such directories.
-import { kindOf } from '../../../data/backup/file-names.js'
+import { fileKindOf } from '../../../data/backup/file-names.js'
 import { verifyBackup } from '../../../data/backup/verify.js'
-import { isBackup } from '../../../data/keyspace/backup.js'
+import { isBackup } from '../../../data/keyspace/backup-source.js'
 import {
-  type DatabaseFacts,
-  type Examined,
+  type DatabaseInfo,
+  type Examination,
   examine,
-  type LogFacts,
+  type WalInfo,
 } from '../../../data/snapshot/examine.js'
-import type { CommandContext } from '../../framework/context.js'
+import type { CommandContext } from '../../framework/command.js'
 import { withSource } from '../../framework/sources.js'
 import { humanSize } from '../../output/numbers.js'
-import { storeOf } from '../backup/folder.js'
-import { type FileFinding, seen } from './finding.js'
-import { storedTypes } from './stored-types.js'
+import { openBackupStore } from '../backup/folder.js'
+import { type FileFinding, okFileFinding } from './finding.js'
+import { checkStoredTypes } from './stored-types.js'
 
-export async function fileFindings(ctx: CommandContext, path: string): Promise<FileFinding[]> {
+export async function checkFiles(ctx: CommandContext, path: string): Promise<FileFinding[]> {
   const { files } = ctx
-  if (await isBackup(path, files)) return backupFindings(ctx, path)
-  const examined = await examine(path, { files })
-  const { database, log } = examined
-  const sizeBytes = (await files.stat(examined.file))?.size ?? 0
-  const findings = [...soundness(path, examined, sizeBytes)]
+  if (await isBackup(path, files)) return checkBackup(ctx, path)
+  const examination = await examine(path, { files })
+  const { database, log } = examination
+  const sizeBytes = (await files.stat(examination.file))?.size ?? 0
+  const findings = [...checkIntegrity(path, examination, sizeBytes)]
   if (database === undefined) return findings
-  findings.push(...versions(database))
-  if (log === undefined) findings.push(...inSnapshot(database))
-  else if (!('problem' in log)) findings.push(...traps(database, log))
+  findings.push(...checkVersions(database))
+  if (log === undefined) findings.push(...checkSnapshotMembers(database))
+  else if (!('problem' in log)) findings.push(...checkUpgradeProblems(database, log))
   if (findings.some(({ result }) => result === 'failure')) return findings
   const from = { kind: 'path', path } as const
-  return [...findings, ...(await withSource(ctx, from, (source) => storedTypes(ctx, source)))]
+  return [...findings, ...(await withSource(ctx, from, (source) => checkStoredTypes(ctx, source)))]
 }
 
 /** A folder of `backup follow`: the proof of all of it, and what its newest snapshot says. */
-async function backupFindings(ctx: CommandContext, path: string): Promise<FileFinding[]> {
+async function checkBackup(ctx: CommandContext, path: string): Promise<FileFinding[]> {
   const { files } = ctx
-  const store = await storeOf(ctx, path)
+  const store = await openBackupStore(ctx, path)
   const { snapshotCount, comparedCount, problems } = await verifyBackup({
-    ...{ store, files, tell: () => {} },
+    store,
+    files,
+    onStep: () => {},
   })
-  const [first] = problems
-  if (first !== undefined) {
+  const [firstProblem] = problems
+  if (firstProblem !== undefined) {
     const remedy = 'backup verify lists all; what lies before and behind can still be restored'
-    const what = `${first}; ${problems.length} in all`
-    return [{ step: 'database', result: 'failure', problem: 'damagedBackup', seen: what, remedy }]
+    const description = `${firstProblem}; ${problems.length} in all`
+    return [
+      { step: 'database', result: 'failure', problem: 'damagedBackup', seen: description, remedy },
+    ]
   }
-  const newest = (await files.list(path))
-    .filter((name) => kindOf(name) === 'db')
+  const newestSnapshot = (await files.list(path))
+    .filter((name) => fileKindOf(name) === 'db')
     .sort()
     .at(-1)
-  const again = `${comparedCount} made again from the changes`
-  const sound = seen('database', `sound, ${snapshotCount} snapshots, ${again}`)
-  if (newest === undefined) return [sound]
-  const [, ...others] = await fileFindings(ctx, `${path}/${newest}`)
-  return [sound, ...others]
+  const rebuiltText = `${comparedCount} made again from the changes`
+  const intactFinding = okFileFinding(
+    'database',
+    `sound, ${snapshotCount} snapshots, ${rebuiltText}`,
+  )
+  if (newestSnapshot === undefined) return [intactFinding]
+  const [, ...others] = await checkFiles(ctx, `${path}/${newestSnapshot}`)
+  return [intactFinding, ...others]
 }
 
-function* soundness(
+function* checkIntegrity(
   path: string,
-  { file, report, database, log }: Examined,
+  { file, report, database, log }: Examination,
   sizeBytes: number,
 ): Iterable<FileFinding> {
-  const [first] = report.findings
-  if (first !== undefined) {
-    const place = first.offset === 0 ? '' : ` at ${first.offset}`
+  const [firstProblem] = report.findings
+  if (firstProblem !== undefined) {
+    const offsetSuffix = firstProblem.offset === 0 ? '' : ` at ${firstProblem.offset}`
     yield {
       step: 'database',
       result: 'failure',
       problem: 'damagedDatabase',
-      seen: `${file}${place}: ${first.what}; ${report.findingCount} in all`,
+      seen: `${file}${offsetSuffix}: ${firstProblem.what}; ${report.findingCount} in all`,
       remedy:
         log === undefined
           ? 'take another backup'
@@ -79,7 +86,7 @@ function* soundness(
   } else {
     const isCopy = log === undefined && report.digest === 'missing'
     const hint = isCopy ? '; a copy without a digest, so restore it with --skip-hash-check' : ''
-    yield seen('database', `sound, ${humanSize(sizeBytes)}${hint}`)
+    yield okFileFinding('database', `sound, ${humanSize(sizeBytes)}${hint}`)
   }
   if (log === undefined) return
   if ('problem' in log) {
@@ -102,47 +109,52 @@ function* soundness(
       remedy: `the directory has parts of different members: find the log that belongs to ${path}`,
     }
   } else {
-    const torn = log.isTorn ? '; its last write is incomplete, which the next start repairs' : ''
-    yield seen('log', `sound, up to entry ${log.lastIndex}${torn}`)
+    const tornSuffix = log.isTorn
+      ? '; its last write is incomplete, which the next start repairs'
+      : ''
+    yield okFileFinding('log', `sound, up to entry ${log.lastIndex}${tornSuffix}`)
   }
 }
 
-const minorOf = (version: string | undefined): number => Number(version?.split('.')[1] ?? 0)
+const minorVersion = (version: string | undefined): number => Number(version?.split('.')[1] ?? 0)
 
 /** The newest that this build was tried with. */
 const newestMinor = 8
 
-function* versions({ storageVersion, clusterVersion }: DatabaseFacts): Iterable<FileFinding> {
-  const minor = Math.max(minorOf(storageVersion), minorOf(clusterVersion))
-  if (minor === 0) yield seen('version', 'has no version; etcd 3.4 and later can open it')
-  else if (minor > newestMinor) yield seen('version', `etcd 3.${minor} and later open it`)
+function* checkVersions({ storageVersion, clusterVersion }: DatabaseInfo): Iterable<FileFinding> {
+  const minor = Math.max(minorVersion(storageVersion), minorVersion(clusterVersion))
+  if (minor === 0) yield okFileFinding('version', 'has no version; etcd 3.4 and later can open it')
+  else if (minor > newestMinor) yield okFileFinding('version', `etcd 3.${minor} and later open it`)
   else {
-    const next = 'one minor version at a time in a cluster of several'
-    yield seen('version', `of etcd 3.${minor}; that and later ones open it, ${next}`)
+    const upgradeNote = 'one minor version at a time in a cluster of several'
+    yield okFileFinding(
+      'version',
+      `of etcd 3.${minor}; that and later ones open it, ${upgradeNote}`,
+    )
   }
 }
 
-const repaired =
+const membershipRemedy =
   'start etcd 3.5.26 or a later 3.5 on every member first, which corrects this; then upgrade'
 
 /** The members of the database, which count from 3.6 on, beside those of the log. */
-function* traps(database: DatabaseFacts, log: LogFacts): Iterable<FileFinding> {
+function* checkUpgradeProblems(database: DatabaseInfo, log: WalInfo): Iterable<FileFinding> {
   const { members } = database
-  const agreed = log.members
-  const returning = members.filter(({ id }) => agreed?.has(id) === false)
+  const logMembers = log.members
+  const removedMembers = members.filter(({ id }) => logMembers?.has(id) === false)
   const learners = members.filter(
-    ({ id, isLearner }) => isLearner && agreed?.get(id)?.isLearner === false,
+    ({ id, isLearner }) => isLearner && logMembers?.get(id)?.isLearner === false,
   )
-  const isOld = minorOf(database.storageVersion) < 6
-  if (isOld && returning.length > 0) {
+  const isOld = minorVersion(database.storageVersion) < 6
+  if (isOld && removedMembers.length > 0) {
     yield {
       step: 'members',
       result: 'failure',
       problem: 'returningMembers',
       seen:
-        `the database still has removed members: ${returning.map(named).join(', ')}; ` +
+        `the database still has removed members: ${removedMembers.map(formatMember).join(', ')}; ` +
         'with etcd 3.6 they come back and count for the majority',
-      remedy: repaired,
+      remedy: membershipRemedy,
     }
   }
   if (isOld && learners.length > 0) {
@@ -151,34 +163,34 @@ function* traps(database: DatabaseFacts, log: LogFacts): Iterable<FileFinding> {
       result: 'failure',
       problem: 'forgottenPromotion',
       seen:
-        `promoted, but still learners in the database: ${learners.map(named).join(', ')}; ` +
+        `promoted, but still learners in the database: ${learners.map(formatMember).join(', ')}; ` +
         'with etcd 3.6 they have no vote, and with two of them no member starts',
-      remedy: repaired,
+      remedy: membershipRemedy,
     }
   }
-  if (returning.length === 0 && learners.length === 0) {
+  if (removedMembers.length === 0 && learners.length === 0) {
     const voters = members.filter(({ isLearner }) => !isLearner)
-    yield seen(
+    yield okFileFinding(
       'members',
       `${voters.length} with a vote, ${members.length - voters.length} learners`,
     )
   }
-  if (log.oldRequestCount > 0) {
+  if (log.v2RequestCount > 0) {
     yield {
       step: 'upgrade',
       result: 'warning',
       problem: 'oldRequests',
-      seen: `the log has ${log.oldRequestCount} requests of the v2 API; etcd 3.7.0 to 3.7.3 panic`,
+      seen: `the log has ${log.v2RequestCount} requests of the v2 API; etcd 3.7.0 to 3.7.3 panic`,
       remedy: 'skip those versions: upgrade from 3.6 to 3.7.4 or later',
     }
-  } else yield seen('upgrade', 'later versions of etcd know all requests in the log')
+  } else yield okFileFinding('upgrade', 'later versions of etcd know all requests in the log')
 }
 
 /** Only the database is there, so nothing can be compared. */
-function* inSnapshot({ storageVersion, members }: DatabaseFacts): Iterable<FileFinding> {
+function* checkSnapshotMembers({ storageVersion, members }: DatabaseInfo): Iterable<FileFinding> {
   const learners = members.filter(({ isLearner }) => isLearner)
-  yield seen('members', `${members.map(named).join(', ')}; a restore replaces them`)
-  if (minorOf(storageVersion) >= 6) return
+  yield okFileFinding('members', `${members.map(formatMember).join(', ')}; a restore replaces them`)
+  if (minorVersion(storageVersion) >= 6) return
   yield {
     step: 'upgrade',
     result: 'warning',
@@ -194,5 +206,5 @@ function* inSnapshot({ storageVersion, members }: DatabaseFacts): Iterable<FileF
   }
 }
 
-const named = ({ id, name, peerUrls }: DatabaseFacts['members'][number]): string =>
+const formatMember = ({ id, name, peerUrls }: DatabaseInfo['members'][number]): string =>
   `${name || id.toString(16)} (${peerUrls.join(', ')})`

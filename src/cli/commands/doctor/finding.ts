@@ -2,35 +2,41 @@
 // helps.
 
 import {
-  diagnosis,
-  type Seen,
-  type Sign,
-  type Step,
+  type DiagnosisStep,
+  diagnose,
+  type Observation,
+  type Symptom,
 } from '../../../connection/diagnosis/diagnosis.js'
-import { shellWord } from '../../framework/printed-command.js'
+import { quoteForLocalShell } from '../../framework/suggested-command.js'
 
 export interface Finding {
-  readonly step: Step
+  readonly step: DiagnosisStep
   /** An endpoint; empty for the cluster as a whole. */
   readonly endpoint: string
   readonly result: 'ok' | 'warning' | 'failure'
   /** A name that scripts can count on. */
-  readonly problem?: Sign
+  readonly problem?: Symptom
   readonly seen: string
   readonly remedy?: string
 }
 
-export const fine = (step: Step, seen: string, endpoint = ''): Finding => ({
+export const okFinding = (step: DiagnosisStep, description: string, endpoint = ''): Finding => ({
   step,
   endpoint,
   result: 'ok',
-  seen,
+  seen: description,
 })
 
-export function wrong(found: Seen, endpoint = ''): Finding {
-  const { step, sign: problem, cause: seen, remedy, isWarning } = diagnosis(found, shellWord)
-  const result = isWarning || found.isSpared ? 'warning' : 'failure'
-  return { step, endpoint, result, problem, seen, remedy }
+export function problemFinding(symptom: Observation, endpoint = ''): Finding {
+  const {
+    step,
+    symptom: problem,
+    cause: description,
+    remedy,
+    isWarning,
+  } = diagnose(symptom, quoteForLocalShell)
+  const result = isWarning || symptom.isTolerated ? 'warning' : 'failure'
+  return { step, endpoint, result, problem, seen: description, remedy }
 }
 
 /** What `doctor --from` saw in the files of a member, or in a snapshot. */
@@ -43,8 +49,8 @@ export interface FileFinding {
   readonly remedy?: string
 }
 
-export const seen = (step: FileFinding['step'], what: string): FileFinding => ({
+export const okFileFinding = (step: FileFinding['step'], description: string): FileFinding => ({
   step,
   result: 'ok',
-  seen: what,
+  seen: description,
 })

@@ -4,16 +4,22 @@
 
 import { prefixRange } from '../../../connection/key-range.js'
 import type { Source } from '../../../data/keyspace/source.js'
-import type { CommandContext } from '../../framework/context.js'
-import { type FileFinding, seen } from './finding.js'
+import type { CommandContext } from '../../framework/command.js'
+import { type FileFinding, okFileFinding } from './finding.js'
 
 /** By the first Kubernetes that no longer knows them, as its guide to deprecated APIs has them. */
-const gone: Readonly<Record<string, readonly string[]>> = {
+const removedTypes: Readonly<Record<string, readonly string[]>> = {
   '1.16': [
-    ...['extensions/v1beta1 DaemonSet', 'extensions/v1beta1 Deployment'],
-    ...['extensions/v1beta1 NetworkPolicy', 'extensions/v1beta1 PodSecurityPolicy'],
-    ...['extensions/v1beta1 ReplicaSet', 'apps/v1beta1 Deployment', 'apps/v1beta1 StatefulSet'],
-    ...['apps/v1beta2 DaemonSet', 'apps/v1beta2 Deployment', 'apps/v1beta2 ReplicaSet'],
+    'extensions/v1beta1 DaemonSet',
+    'extensions/v1beta1 Deployment',
+    'extensions/v1beta1 NetworkPolicy',
+    'extensions/v1beta1 PodSecurityPolicy',
+    'extensions/v1beta1 ReplicaSet',
+    'apps/v1beta1 Deployment',
+    'apps/v1beta1 StatefulSet',
+    'apps/v1beta2 DaemonSet',
+    'apps/v1beta2 Deployment',
+    'apps/v1beta2 ReplicaSet',
     'apps/v1beta2 StatefulSet',
   ],
   '1.22': [
@@ -22,20 +28,27 @@ const gone: Readonly<Record<string, readonly string[]>> = {
     'apiextensions.k8s.io/v1beta1 CustomResourceDefinition',
     'apiregistration.k8s.io/v1beta1 APIService',
     'certificates.k8s.io/v1beta1 CertificateSigningRequest',
-    ...['coordination.k8s.io/v1beta1 Lease', 'extensions/v1beta1 Ingress'],
-    ...['networking.k8s.io/v1beta1 Ingress', 'networking.k8s.io/v1beta1 IngressClass'],
+    'coordination.k8s.io/v1beta1 Lease',
+    'extensions/v1beta1 Ingress',
+    'networking.k8s.io/v1beta1 Ingress',
+    'networking.k8s.io/v1beta1 IngressClass',
     'rbac.authorization.k8s.io/v1beta1 ClusterRole',
     'rbac.authorization.k8s.io/v1beta1 ClusterRoleBinding',
     'rbac.authorization.k8s.io/v1beta1 Role',
     'rbac.authorization.k8s.io/v1beta1 RoleBinding',
-    ...['scheduling.k8s.io/v1beta1 PriorityClass', 'storage.k8s.io/v1beta1 CSIDriver'],
-    ...['storage.k8s.io/v1beta1 CSINode', 'storage.k8s.io/v1beta1 StorageClass'],
+    'scheduling.k8s.io/v1beta1 PriorityClass',
+    'storage.k8s.io/v1beta1 CSIDriver',
+    'storage.k8s.io/v1beta1 CSINode',
+    'storage.k8s.io/v1beta1 StorageClass',
     'storage.k8s.io/v1beta1 VolumeAttachment',
   ],
   '1.25': [
-    ...['batch/v1beta1 CronJob', 'discovery.k8s.io/v1beta1 EndpointSlice'],
-    ...['events.k8s.io/v1beta1 Event', 'autoscaling/v2beta1 HorizontalPodAutoscaler'],
-    ...['policy/v1beta1 PodDisruptionBudget', 'policy/v1beta1 PodSecurityPolicy'],
+    'batch/v1beta1 CronJob',
+    'discovery.k8s.io/v1beta1 EndpointSlice',
+    'events.k8s.io/v1beta1 Event',
+    'autoscaling/v2beta1 HorizontalPodAutoscaler',
+    'policy/v1beta1 PodDisruptionBudget',
+    'policy/v1beta1 PodSecurityPolicy',
     'node.k8s.io/v1beta1 RuntimeClass',
   ],
   '1.26': [
@@ -54,51 +67,59 @@ const gone: Readonly<Record<string, readonly string[]>> = {
   ],
 }
 
-const goneIn = new Map(
-  Object.entries(gone).flatMap(([version, types]) => types.map((type) => [type, version] as const)),
+const removalVersions = new Map(
+  Object.entries(removedTypes).flatMap(([version, types]) =>
+    types.map((type) => [type, version] as const),
+  ),
 )
 
 /** Nothing where no objects of Kubernetes are. */
-export async function storedTypes(ctx: CommandContext, source: Source): Promise<FileFinding[]> {
+export async function checkStoredTypes(
+  ctx: CommandContext,
+  source: Source,
+): Promise<FileFinding[]> {
   const { kubernetesTypeOf } = await import('../../output/decode.js')
   const counts = new Map<string, number>()
-  for await (const pairs of source.pairs(prefixRange(registry), { detail: 'values' })) {
+  for await (const kvs of source.pairs(prefixRange(registryPrefix), { detail: 'values' })) {
     ctx.signal.throwIfAborted()
-    for (const { value } of pairs) {
+    for (const { value } of kvs) {
       const type = kubernetesTypeOf(value)
       if (type !== undefined) counts.set(type, (counts.get(type) ?? 0) + 1)
     }
   }
   if (counts.size === 0) return []
-  const encrypted = counts.get('encrypted') ?? 0
+  const encryptedCount = counts.get('encrypted') ?? 0
   counts.delete('encrypted')
-  const old = [...counts].flatMap(([type, count]) => {
-    const version = goneIn.get(type)
+  const outdatedTypes = [...counts].flatMap(([type, count]) => {
+    const version = removalVersions.get(type)
     return version === undefined ? [] : [{ type, count, version }]
   })
-  const hidden =
-    encrypted === 0
+  const encryptedFindings =
+    encryptedCount === 0
       ? []
-      : [seen('kubernetes', `${encrypted} encrypted, so their types are unknown`)]
-  if (old.length === 0) {
-    return [seen('kubernetes', `${counts.size} types, none of them removed`), ...hidden]
+      : [okFileFinding('kubernetes', `${encryptedCount} encrypted, so their types are unknown`)]
+  if (outdatedTypes.length === 0) {
+    return [
+      okFileFinding('kubernetes', `${counts.size} types, none of them removed`),
+      ...encryptedFindings,
+    ]
   }
-  const warnings = old.map(
+  const warnings = outdatedTypes.map(
     ({ type, count, version }): FileFinding => ({
       step: 'kubernetes',
       result: 'warning',
       problem: 'oldStoredVersion',
       seen: `${count} stored as ${type}, which Kubernetes ${version} and later cannot read`,
-      remedy: `before that upgrade, write them again: ${rewriting(type)}`,
+      remedy: `before that upgrade, write them again: ${rewriteCommand(type)}`,
     }),
   )
-  return [...hidden, ...warnings]
+  return [...encryptedFindings, ...warnings]
 }
 
-const registry = Buffer.from('/registry/')
+const registryPrefix = Buffer.from('/registry/')
 
 /** `policy/v1beta1 PodDisruptionBudget` as kubectl names the kind: poddisruptionbudget.policy */
-function rewriting(type: string): string {
+function rewriteCommand(type: string): string {
   const [apiVersion = '', kind = ''] = type.split(' ')
   const group = apiVersion.replace(/\/.*/, '')
   return `kubectl get ${kind.toLowerCase()}.${group} -A -o json | kubectl replace -f -`

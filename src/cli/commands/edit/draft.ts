@@ -2,7 +2,7 @@
 // own, so that what an editor leaves beside it goes away with it.
 import { tmpdir } from 'node:os'
 import path from 'node:path'
-import { type CommandContext, CommandError } from '../../framework/context.js'
+import { type CommandContext, CommandError } from '../../framework/command.js'
 
 export interface Draft {
   readonly file: string
@@ -14,16 +14,16 @@ export interface Draft {
   remove(): Promise<void>
 }
 
-interface Original {
+interface DraftOptions {
   key: Buffer
   value: Buffer
   /** `.json`, for the colours of the editor. */
   extension: string | undefined
 }
 
-export async function newDraft(
+export async function createDraft(
   { files, random }: Pick<CommandContext, 'files' | 'random'>,
-  { key, value, extension = '' }: Original,
+  { key, value, extension = '' }: DraftOptions,
 ): Promise<Draft> {
   const folder = path.join(tmpdir(), `tsctl-edit-${random.bytes(8).toString('hex')}`)
   await files.makeDir(folder)
@@ -38,30 +38,32 @@ export async function newDraft(
       throw new CommandError('nothing written: the editor has removed the file', { exitCode: 1 })
     }
     const content = await files.readFile(file)
-    return endsLine(value) ? content : withoutLineEnd(content)
+    return endsWithNewline(value) ? content : stripTrailingNewline(content)
   }
   await write(value)
   return {
-    ...{ file, read, write },
+    file,
+    read,
+    write,
     isChanged: async () => (await files.exists(file)) && !(await read()).equals(value),
     remove: () => files.remove(folder),
   }
 }
 
-const endsLine = (text: Buffer): boolean => text.at(-1) === 0x0a
+const endsWithNewline = (text: Buffer): boolean => text.at(-1) === 0x0a
 
 /** Most editors end the last line, whether it was ended before or not. */
-function withoutLineEnd(text: Buffer): Buffer {
-  if (!endsLine(text)) return text
+function stripTrailingNewline(text: Buffer): Buffer {
+  if (!endsWithNewline(text)) return text
   return text.subarray(0, text.at(-2) === 0x0d ? -2 : -1)
 }
 
 /** Of the last name of the key, as far as it can be one of a file. */
 function fileName(key: Buffer, extension: string): string {
   const name = key.toString().split('/').at(-1) ?? ''
-  const safe = name.replace(/[^\w.-]/g, '_').replace(/^[.-]+/, '')
-  const short = safe.slice(-namedMax) || 'value'
-  return short.toLowerCase().endsWith(extension) ? short : `${short}${extension}`
+  const safeName = name.replace(/[^\w.-]/g, '_').replace(/^[.-]+/, '')
+  const shortName = safeName.slice(-fileNameLengthMax) || 'value'
+  return shortName.toLowerCase().endsWith(extension) ? shortName : `${shortName}${extension}`
 }
 
-const namedMax = 60
+const fileNameLengthMax = 60

@@ -12,96 +12,108 @@ import type {
 } from '../../../data/keyspace/export-file.js'
 import {
   distinctName,
-  fileNames,
   folderKeysMax,
-  isNoKey,
-  listName,
-  nameInFolder,
-  newName,
+  isIgnoredName,
+  keyToFileNames,
+  metadataFileName,
+  stagingName,
+  valueFileName,
 } from '../../../data/keyspace/file-names.js'
-import { basis, type Level } from '../../../data/keyspace/level.js'
-import { type CommandContext, CommandError } from '../../framework/context.js'
+import { childPrefix, type KeyDirectory } from '../../../data/keyspace/key-directory.js'
+import { type CommandContext, CommandError } from '../../framework/command.js'
 import { startProgressLine } from '../../framework/progress-line.js'
-import { jsonText, type Value } from '../../output/value.js'
+import { formatJson, type Value } from '../../output/value.js'
 
-export interface FolderExport {
+export interface FolderExportOptions {
   folder: string
-  level: Level
+  directory: KeyDirectory
   header: StoredExportHeader
   rows: AsyncIterable<readonly StoredExportRow[]>
 }
 
-export async function exportToFolder(ctx: CommandContext, work: FolderExport): Promise<void> {
-  const { folder, header } = work
+export async function exportToFolder(
+  ctx: CommandContext,
+  options: FolderExportOptions,
+): Promise<void> {
+  const { folder, header } = options
   const { files } = ctx
   if (header.count > folderKeysMax) {
-    const problem = `these are ${header.count} keys, and a folder has room for ${folderKeysMax}`
-    throw new CommandError(`${problem}: export them into one file`, { exitCode: 1 })
+    const message = `these are ${header.count} keys, and a folder has room for ${folderKeysMax}`
+    throw new CommandError(`${message}: export them into one file`, { exitCode: 1 })
   }
-  await refuseOtherFolders(ctx, folder)
-  const made = path.join(folder, newName)
-  await files.remove(made)
-  await files.makeDir(made)
+  await requireReplaceableFolder(ctx, folder)
+  const stagingDir = path.join(folder, stagingName)
+  await files.remove(stagingDir)
+  await files.makeDir(stagingDir)
   let count = 0
-  const line = await startProgressLine(ctx, () => `${count} of ${header.count} keys`)
+  const progress = await startProgressLine(ctx, () => `${count} of ${header.count} keys`)
   try {
-    const tree = new Tree(files, made)
-    const list: string[] = [textOf({ ...header })]
-    for await (const rows of work.rows) {
+    const tree = new FileTreeWriter(files, stagingDir)
+    const listLines: string[] = [toJsonLine({ ...header })]
+    for await (const rows of options.rows) {
       for (const row of rows) {
-        await tree.add(fileNames(belowLevel(row, work.level), work.level.separator), row.value)
+        await tree.add(
+          keyToFileNames(relativeKey(row, options.directory), options.directory.separator),
+          row.value,
+        )
         const { key, lease, ttl } = row
         const endsLine = row.value.at(-1) === 0x0a || undefined
         const entry: StoredExportListEntry = { key, lease, ttl, endsLine }
-        if (lease !== undefined || endsLine) list.push(textOf({ ...entry }))
+        if (lease !== undefined || endsLine) listLines.push(toJsonLine({ ...entry }))
         count++
       }
     }
-    list.push(textOf({ end: count } satisfies StoredExportEnd))
-    await writeFile(files, path.join(made, listName), Buffer.from(list.join('')))
-    await replace(files, { made, folder })
+    listLines.push(toJsonLine({ end: count } satisfies StoredExportEnd))
+    await writeFile(files, path.join(stagingDir, metadataFileName), Buffer.from(listLines.join('')))
+    await promoteStagedExport(files, { stagingDir, folder })
   } catch (error) {
-    await files.remove(made)
+    await files.remove(stagingDir)
     throw error
   } finally {
-    line.stop()
+    progress.stop()
   }
   await ctx.write(`${count} keys in ${folder}\n`)
 }
 
-const textOf = (value: Value): string => `${jsonText(value)}\n`
+const toJsonLine = (value: Value): string => `${formatJson(value)}\n`
 
 /** Undefined: the key that is named like the level. */
-function belowLevel({ key }: StoredExportRow, level: Level): Buffer | undefined {
-  const start = basis(level)
+function relativeKey({ key }: StoredExportRow, directory: KeyDirectory): Buffer | undefined {
+  const start = childPrefix(directory)
   return key.length < start.length ? undefined : Buffer.from(key).subarray(start.length)
 }
 
 /** What is in the folder goes, so it must be an earlier export. */
-async function refuseOtherFolders({ files }: CommandContext, folder: string): Promise<void> {
-  const found = await files.stat(folder)
-  const names = found?.isDirectory ? (await files.list(folder)).filter((one) => !isNoKey(one)) : []
-  const isOurs = names.length === 0 || names.includes(listName) || names.includes(newName)
-  if ((found?.isDirectory ?? true) && isOurs) return
-  const problem = found?.isDirectory
+async function requireReplaceableFolder({ files }: CommandContext, folder: string): Promise<void> {
+  const stat = await files.stat(folder)
+  const names = stat?.isDirectory
+    ? (await files.list(folder)).filter((name) => !isIgnoredName(name))
+    : []
+  const isReplaceable =
+    names.length === 0 || names.includes(metadataFileName) || names.includes(stagingName)
+  if ((stat?.isDirectory ?? true) && isReplaceable) return
+  const message = stat?.isDirectory
     ? 'is not empty and is not an earlier export'
     : 'is not a folder'
-  throw new CommandError(`${folder} ${problem}: choose another one`, { exitCode: 1 })
+  throw new CommandError(`${folder} ${message}: choose another one`, { exitCode: 1 })
 }
 
 type Files = CommandContext['files']
 
-async function replace(files: Files, { made, folder }: { made: string; folder: string }) {
+async function promoteStagedExport(
+  files: Files,
+  { stagingDir, folder }: { stagingDir: string; folder: string },
+) {
   // From here on until the list is back nobody takes the folder for whole.
-  await files.remove(path.join(folder, listName))
+  await files.remove(path.join(folder, metadataFileName))
   for (const name of await files.list(folder)) {
-    if (name !== newName && !isNoKey(name)) await files.remove(path.join(folder, name))
+    if (name !== stagingName && !isIgnoredName(name)) await files.remove(path.join(folder, name))
   }
-  const names = (await files.list(made)).filter((name) => name !== listName)
-  for (const name of [...names, listName]) {
-    await files.rename(path.join(made, name), path.join(folder, name))
+  const names = (await files.list(stagingDir)).filter((name) => name !== metadataFileName)
+  for (const name of [...names, metadataFileName]) {
+    await files.rename(path.join(stagingDir, name), path.join(folder, name))
   }
-  await files.remove(made)
+  await files.remove(stagingDir)
 }
 
 async function writeFile(files: Files, file: string, content: Uint8Array): Promise<void> {
@@ -110,49 +122,50 @@ async function writeFile(files: Files, file: string, content: Uint8Array): Promi
 }
 
 /** Where files and folders are, so that names which some systems take for one stay apart. */
-class Tree {
+class FileTreeWriter {
   readonly #files: Files
-  readonly #top: string
+  readonly #root: string
   /** By path in small letters. */
-  readonly #taken = new Map<string, { name: string; isFolder: boolean }>()
+  readonly #entries = new Map<string, { name: string; isFolder: boolean }>()
 
-  constructor(files: Files, top: string) {
+  constructor(files: Files, root: string) {
     this.#files = files
-    this.#top = top
+    this.#root = root
   }
 
   async add(names: readonly string[], value: Uint8Array): Promise<void> {
-    let folder = this.#top
-    for (const name of names.slice(0, -1)) folder = await this.#folder(folder, name)
-    const name = this.#free(folder, names.at(-1) ?? '')
-    this.#taken.set(folded(folder, name), { name, isFolder: false })
+    let folder = this.#root
+    for (const name of names.slice(0, -1)) folder = await this.#ensureFolder(folder, name)
+    const name = this.#availableName(folder, names.at(-1) ?? '')
+    this.#entries.set(caseFoldedPath(folder, name), { name, isFolder: false })
     await writeFile(this.#files, path.join(folder, name), value)
   }
 
-  async #folder(parent: string, wanted: string): Promise<string> {
-    const name = this.#free(parent, wanted)
+  async #ensureFolder(parent: string, preferredName: string): Promise<string> {
+    const name = this.#availableName(parent, preferredName)
     const folder = path.join(parent, name)
-    const found = this.#taken.get(folded(parent, name))
-    if (found?.isFolder) return folder
-    this.#taken.set(folded(parent, name), { name, isFolder: true })
-    const aside = path.join(this.#top, nameInFolder)
-    if (found !== undefined) await this.#files.rename(folder, `${aside}.moved`)
+    const existing = this.#entries.get(caseFoldedPath(parent, name))
+    if (existing?.isFolder) return folder
+    this.#entries.set(caseFoldedPath(parent, name), { name, isFolder: true })
+    const tempPath = path.join(this.#root, valueFileName)
+    if (existing !== undefined) await this.#files.rename(folder, `${tempPath}.moved`)
     await this.#files.makeDir(folder)
-    if (found !== undefined) {
-      await this.#files.rename(`${aside}.moved`, path.join(folder, nameInFolder))
+    if (existing !== undefined) {
+      await this.#files.rename(`${tempPath}.moved`, path.join(folder, valueFileName))
     }
     return folder
   }
 
   /** The name itself unless another one differs from it in case alone. */
-  #free(folder: string, wanted: string): string {
-    let name = wanted
+  #availableName(folder: string, preferredName: string): string {
+    let name = preferredName
     for (;;) {
-      const found = this.#taken.get(folded(folder, name))
-      if (found === undefined || found.name === name) return name
-      name = distinctName(name, found.name)
+      const existing = this.#entries.get(caseFoldedPath(folder, name))
+      if (existing === undefined || existing.name === name) return name
+      name = distinctName(name, existing.name)
     }
   }
 }
 
-const folded = (folder: string, name: string): string => path.join(folder, name).toLowerCase()
+const caseFoldedPath = (folder: string, name: string): string =>
+  path.join(folder, name).toLowerCase()

@@ -1,42 +1,42 @@
 // authors.ts: history --who: the user who made each change, from the log of a stopped member; and
 // for objects of Kubernetes, which have one user, the program that says it changed them last.
 
-import type { SourceWord } from '../../../data/keyspace/source-word.js'
-import { authorsIn } from '../../../data/snapshot/authors.js'
+import type { SourceSpec } from '../../../data/keyspace/source-spec.js'
+import { readAuthors } from '../../../data/snapshot/authors.js'
 import { openMemberRecords } from '../../../data/snapshot/member-records.js'
-import type { CommandContext } from '../../framework/context.js'
-import { type DecodeOptions, decodingFor } from '../../framework/decoding.js'
+import type { CommandContext } from '../../framework/command.js'
+import { type DecodeOptions, loadDecoding } from '../../framework/decode-flags.js'
 import type { Column } from '../../output/column.js'
-import type { EventRow } from '../../output/pair-columns.js'
+import type { EventRow } from '../../output/key-value-columns.js'
 
 /** Undefined: nobody knows. */
-export type AuthorOf = (row: EventRow) => string | undefined
+export type AuthorLookup = (row: EventRow) => string | undefined
 
-export const authorColumn = (authorOf: AuthorOf): Column<EventRow> => ({
+export const authorColumn = (authorOf: AuthorLookup): Column<EventRow> => ({
   name: 'who',
-  isLeft: true,
+  isLeftAligned: true,
   value: authorOf,
 })
 
 /** Says on standard error how far back it knows, because what is not told is not nobody's. */
-export async function authors(
+export async function loadAuthorLookup(
   ctx: CommandContext,
-  options: DecodeOptions & { from: SourceWord | undefined },
-): Promise<AuthorOf> {
-  const userOf = await usersOf(ctx, options.from)
-  const decoding = await decodingFor(ctx.files, { ...options, isDecoded: true })
-  return ({ pair }) => {
-    if (pair === undefined) return undefined
-    const user = userOf?.(Number(pair.modRevision))
-    const manager = managerOf(decoding?.decode(pair.value, pair.key))
+  options: DecodeOptions & { from: SourceSpec | undefined },
+): Promise<AuthorLookup> {
+  const userOf = await loadUserLookup(ctx, options.from)
+  const decoding = await loadDecoding(ctx.files, { ...options, shouldDecode: true })
+  return ({ kv }) => {
+    if (kv === undefined) return undefined
+    const user = userOf?.(Number(kv.modRevision))
+    const manager = latestFieldManager(decoding?.decode(kv.value, kv.key))
     if (user === undefined || manager === undefined) return user ?? manager
     return `${user}, ${manager}`
   }
 }
 
-async function usersOf(
+async function loadUserLookup(
   ctx: CommandContext,
-  from: SourceWord | undefined,
+  from: SourceSpec | undefined,
 ): Promise<((revision: number) => string | undefined) | undefined> {
   const path = from?.kind === 'path' ? from.path : undefined
   const { files } = ctx
@@ -45,7 +45,7 @@ async function usersOf(
     return undefined
   }
   await using records = await openMemberRecords(path, { files })
-  const { firstRevision, hasUsers, of } = await authorsIn(path, records, { files })
+  const { firstRevision, hasUsers, of } = await readAuthors(path, records, { files })
   if (firstRevision === undefined) ctx.warn(`the log in ${path} has no changes\n`)
   else if (hasUsers) ctx.warn(`the log in ${path} names users from revision ${firstRevision} on\n`)
   else {
@@ -59,14 +59,14 @@ async function usersOf(
 }
 
 /** The newest of the entries that say which program set which fields. */
-function managerOf(object: unknown): string | undefined {
-  const entries = field(field(object, 'metadata'), 'managedFields')
+function latestFieldManager(object: unknown): string | undefined {
+  const entries = getField(getField(object, 'metadata'), 'managedFields')
   if (!Array.isArray(entries)) return undefined
-  const times = entries.map((entry) => String(field(entry, 'time') ?? ''))
-  const newest = times.toSorted().at(-1)
-  const manager = field(entries[times.indexOf(newest ?? '')], 'manager')
-  return manager === undefined ? undefined : `${manager} ${newest}`
+  const times = entries.map((entry) => String(getField(entry, 'time') ?? ''))
+  const newestTime = times.toSorted().at(-1)
+  const manager = getField(entries[times.indexOf(newestTime ?? '')], 'manager')
+  return manager === undefined ? undefined : `${manager} ${newestTime}`
 }
 
-const field = (object: unknown, name: string): unknown =>
+const getField = (object: unknown, name: string): unknown =>
   typeof object === 'object' && object !== null ? Reflect.get(object, name) : undefined

@@ -2,66 +2,67 @@
 // names become levels; a file of variables (`.env`); and what other tools print.
 //
 //     { "db": { "host": "a", "port": 5432 } }     db/host = a, db/port = 5432
-import { UsageError } from '../../framework/context.js'
-import { beginsJson, readJson } from './json.js'
+import { UsageError } from '../../framework/command.js'
 import {
-  base64Bytes,
-  type Entry,
-  nested,
-  noNames,
+  type DocumentNode,
+  decodeBase64,
+  duplicateNameMessage,
+  flattenMapping,
+  type ImportEntry,
+  type ListNode,
+  notAMappingMessage,
   SyntaxProblem,
-  twice,
-  type Written,
-  type WrittenList,
   WrittenProblem,
-} from './written.js'
+} from './document.js'
+import { looksLikeJson, parseJson } from './json.js'
 
 /** The parser of YAML takes some 200 bytes of memory for each byte of the text. */
 const nestedCharactersMax = 4 * 1024 * 1024
 
 /** In the order of the file. @throws UsageError naming the file, the line and what is wrong */
-export async function entriesOf(
+export async function parseEntries(
   text: string,
   { file, separator }: { file: string; separator: string },
-): Promise<Entry[]> {
+): Promise<ImportEntry[]> {
   if (text.trim() === '') throw new UsageError(`${file}: it is empty`, 1)
   // The line ends of old Macs.
-  const lines = text.includes('\n') ? text : text.replaceAll('\r', '\n')
+  const normalizedText = text.includes('\n') ? text : text.replaceAll('\r', '\n')
   try {
-    if (/^\s*```/.test(lines)) throw new WrittenProblem(1, 'the ``` of Markdown is no part of it')
-    if (isEnvironment(lines, file)) return environmentEntries(lines)
-    if (isPrinted(lines)) return printedEntries(lines)
-    const written = await writtenIn(lines)
-    if (written.kind === 'list') return consulEntries(written)
-    if (written.kind === 'text') throw new WrittenProblem(written.line, noNames)
-    if (lines.length > nestedCharactersMax) throw new WrittenProblem(1, tooLarge)
-    return [...nested(written, separator)]
+    if (/^\s*```/.test(normalizedText))
+      throw new WrittenProblem(1, 'the ``` of Markdown is no part of it')
+    if (isEnvFile(normalizedText, file)) return parseEnvFile(normalizedText)
+    if (isGetJsonOutput(normalizedText)) return parseGetJsonOutput(normalizedText)
+    const root = await parseDocument(normalizedText)
+    if (root.kind === 'list') return parseConsulExport(root)
+    if (root.kind === 'text') throw new WrittenProblem(root.line, notAMappingMessage)
+    if (normalizedText.length > nestedCharactersMax) throw new WrittenProblem(1, tooLargeMessage)
+    return [...flattenMapping(root, separator)]
   } catch (error) {
     if (!(error instanceof WrittenProblem)) throw error
     throw new UsageError(`${file}, line ${error.line}: ${error.message}`, 1)
   }
 }
 
-const tooLarge =
+const tooLargeMessage =
   'it is over 4 MB, too large for nested names; write a line {"key":…,"value":…} for each'
 
 /** JSON is nearly YAML, and read in a twentieth of the time. */
-async function writtenIn(text: string): Promise<Written> {
-  const problem = beginsJson(text) ? jsonOrProblem(text) : undefined
-  if (problem !== undefined && !(problem instanceof SyntaxProblem)) return problem
-  if (text.length > nestedCharactersMax) throw problem ?? new WrittenProblem(1, tooLarge)
-  const { readYaml } = await import('./yaml.js')
+async function parseDocument(text: string): Promise<DocumentNode> {
+  const jsonResult = looksLikeJson(text) ? tryParseJson(text) : undefined
+  if (jsonResult !== undefined && !(jsonResult instanceof SyntaxProblem)) return jsonResult
+  if (text.length > nestedCharactersMax) throw jsonResult ?? new WrittenProblem(1, tooLargeMessage)
+  const { parseYaml } = await import('./yaml.js')
   try {
-    return readYaml(text)
+    return parseYaml(text)
   } catch (error) {
     // Whoever writes JSON knows nothing of the rules of YAML.
-    throw problem ?? error
+    throw jsonResult ?? error
   }
 }
 
-function jsonOrProblem(text: string): Written | SyntaxProblem {
+function tryParseJson(text: string): DocumentNode | SyntaxProblem {
   try {
-    return readJson(text)
+    return parseJson(text)
   } catch (error) {
     if (error instanceof SyntaxProblem) return error
     throw error
@@ -69,25 +70,29 @@ function jsonOrProblem(text: string): Written | SyntaxProblem {
 }
 
 /** `get -w json`; a settings file may begin with a name like that, too, but not with its id. */
-const isPrinted = (text: string): boolean =>
+const isGetJsonOutput = (text: string): boolean =>
   /^\s*\{\s*"header"\s*:\s*\{\s*("cluster_id"|\})/.test(text)
 
 /** @throws WrittenProblem */
-function printedEntries(text: string): Entry[] {
-  const part = (pair: unknown, name: string): Buffer => {
-    const base64: unknown = (pair as Record<string, unknown> | null)?.[name] ?? ''
-    const bytes = typeof base64 === 'string' ? base64Bytes(base64) : undefined
+function parseGetJsonOutput(text: string): ImportEntry[] {
+  const decodeField = (kv: unknown, name: string): Buffer => {
+    const base64: unknown = (kv as Record<string, unknown> | null)?.[name] ?? ''
+    const bytes = typeof base64 === 'string' ? decodeBase64(base64) : undefined
     if (bytes === undefined) throw new WrittenProblem(1, 'it is not an answer of `get -w json`')
     return bytes
   }
-  let answer: { kvs?: unknown[] }
+  let response: { kvs?: unknown[] }
   try {
-    answer = JSON.parse(text)
+    response = JSON.parse(text)
   } catch (error) {
     throw new WrittenProblem(1, `the answer of \`get -w json\` is damaged: ${error}`)
   }
-  const { kvs = [] } = answer
-  return kvs.map((pair) => ({ key: part(pair, 'key'), value: part(pair, 'value'), line: 1 }))
+  const { kvs = [] } = response
+  return kvs.map((kv) => ({
+    key: decodeField(kv, 'key'),
+    value: decodeField(kv, 'value'),
+    line: 1,
+  }))
 }
 
 /**
@@ -95,15 +100,15 @@ function printedEntries(text: string): Entry[] {
  * answers, where the fields are called `Key`, `Flags` and `Value`.
  * @throws WrittenProblem
  */
-function consulEntries({ items, line }: WrittenList): Entry[] {
-  if (items.some(({ kind }) => kind !== 'names')) throw new WrittenProblem(line, noNames)
+function parseConsulExport({ items, line }: ListNode): ImportEntry[] {
+  if (items.some(({ kind }) => kind !== 'names')) throw new WrittenProblem(line, notAMappingMessage)
   return items.map((item) => {
-    const [key, value] = [fieldOf(item, 'key'), fieldOf(item, 'value')]
-    if (key === undefined || fieldOf(item, 'flags') === undefined) {
-      const way = 'write a line {"key":…,"value":…} for each key instead'
-      throw new WrittenProblem(item.line, `only exports of Consul are taken as a list; ${way}`)
+    const [key, value] = [consulField(item, 'key'), consulField(item, 'value')]
+    if (key === undefined || consulField(item, 'flags') === undefined) {
+      const hint = 'write a line {"key":…,"value":…} for each key instead'
+      throw new WrittenProblem(item.line, `only exports of Consul are taken as a list; ${hint}`)
     }
-    const bytes = value?.literal === 'null' ? Buffer.alloc(0) : value && base64Bytes(value.text)
+    const bytes = value?.literal === 'null' ? Buffer.alloc(0) : value && decodeBase64(value.text)
     if (key.text !== '' && bytes)
       return { key: Buffer.from(key.text), value: bytes, line: item.line }
     const problem = key.text === '' ? 'the key is empty' : `the value of ${key.text} is not base64`
@@ -111,42 +116,42 @@ function consulEntries({ items, line }: WrittenList): Entry[] {
   })
 }
 
-function fieldOf(item: Written, name: string) {
+function consulField(item: DocumentNode, name: string) {
   if (item.kind !== 'names') return undefined
-  const capital = name.replace(/^./, (letter) => letter.toUpperCase())
-  const found = item.values.get(name) ?? item.values.get(capital)
-  return found?.kind === 'text' ? found : undefined
+  const capitalizedName = name.replace(/^./, (letter) => letter.toUpperCase())
+  const field = item.values.get(name) ?? item.values.get(capitalizedName)
+  return field?.kind === 'text' ? field : undefined
 }
 
-const assignment = /^\s*(?:export\s+)?([A-Za-z_][\w.-]*)\s*=(.*)$/
+const assignmentPattern = /^\s*(?:export\s+)?([A-Za-z_][\w.-]*)\s*=(.*)$/
 
 /** A file of variables: by its name, or because its first line that is no comment is NAME=VALUE. */
-function isEnvironment(text: string, file: string): boolean {
+function isEnvFile(text: string, file: string): boolean {
   if (/(^|[/\\])\.env[^/\\]*$|\.env$/.test(file)) return true
   const [first = ''] = /^(?!\s*(#|$)).*/m.exec(text) ?? []
-  return assignment.test(first)
+  return assignmentPattern.test(first)
 }
 
 /** Of a value between quotes. What is longer lacks its end. */
 const valueLinesMax = 1000
 
 /** @throws WrittenProblem */
-function environmentEntries(text: string): Entry[] {
-  const entries = new Map<string, Entry>()
+function parseEnvFile(text: string): ImportEntry[] {
+  const entries = new Map<string, ImportEntry>()
   const lines = text.split(/\r?\n/)
-  for (let at = 0; at < lines.length; at++) {
-    const written = lines[at] ?? ''
-    if (written.trim() === '' || /^\s*#/.test(written)) continue
-    const line = at + 1
-    const [, name, rest = ''] = assignment.exec(written) ?? []
+  for (let index = 0; index < lines.length; index++) {
+    const lineText = lines[index] ?? ''
+    if (lineText.trim() === '' || /^\s*#/.test(lineText)) continue
+    const line = index + 1
+    const [, name, rest = ''] = assignmentPattern.exec(lineText) ?? []
     if (name === undefined) throw new WrittenProblem(line, 'it is not NAME=VALUE')
-    if (entries.has(name)) throw new WrittenProblem(line, twice(name))
+    if (entries.has(name)) throw new WrittenProblem(line, duplicateNameMessage(name))
     // Certificates and keys stand between quotes on many lines.
-    const open = [rest]
-    let value = valueIn(rest, line)
-    while (value === undefined && open.length < valueLinesMax && ++at < lines.length) {
-      open.push(lines[at] ?? '')
-      if (/['"]/.test(lines[at] ?? '')) value = valueIn(open.join('\n'), line)
+    const valueLines = [rest]
+    let value = parseEnvValue(rest, line)
+    while (value === undefined && valueLines.length < valueLinesMax && ++index < lines.length) {
+      valueLines.push(lines[index] ?? '')
+      if (/['"]/.test(lines[index] ?? '')) value = parseEnvValue(valueLines.join('\n'), line)
     }
     if (value === undefined) throw new WrittenProblem(line, 'the quote does not end')
     entries.set(name, { key: Buffer.from(name), value: Buffer.from(value), line })
@@ -157,19 +162,23 @@ function environmentEntries(text: string): Entry[] {
 const escapes: Readonly<Record<string, string>> = { n: '\n', r: '\r', t: '\t' }
 
 /** Undefined: the quote that it begins with goes on. */
-function valueIn(text: string, line: number): string | undefined {
-  const written = text.trimStart()
-  const [quote] = written
+function parseEnvValue(text: string, line: number): string | undefined {
+  const trimmedText = text.trimStart()
+  const [quote] = trimmedText
   // In the middle of a word # is no comment: a colour is #fff.
   if (quote !== '"' && quote !== "'") return text.replace(/\s+#.*$/, '').trim()
-  const [whole, single, double = ''] = /^(?:'([^']*)'|"((?:[^"\\]|\\[\s\S])*)")/.exec(written) ?? []
-  if (whole === undefined) return undefined
-  const behind = written.slice(whole.length)
-  if (!/^\s*(#.*)?$/.test(behind)) {
+  const [quotedText, singleQuoted, doubleQuoted = ''] =
+    /^(?:'([^']*)'|"((?:[^"\\]|\\[\s\S])*)")/.exec(trimmedText) ?? []
+  if (quotedText === undefined) return undefined
+  const trailingText = trimmedText.slice(quotedText.length)
+  if (!/^\s*(#.*)?$/.test(trailingText)) {
     // A shell puts both together, other programs take the quotes for a part of the value.
-    const way = 'put the whole value between quotes'
-    throw new WrittenProblem(line, `there is ${behind.trim().slice(0, 20)} after the quote; ${way}`)
+    const hint = 'put the whole value between quotes'
+    throw new WrittenProblem(
+      line,
+      `there is ${trailingText.trim().slice(0, 20)} after the quote; ${hint}`,
+    )
   }
-  if (single !== undefined) return single
-  return double.replace(/\\([\s\S])/g, (_all, letter: string) => escapes[letter] ?? letter)
+  if (singleQuoted !== undefined) return singleQuoted
+  return doubleQuoted.replace(/\\([\s\S])/g, (_all, letter: string) => escapes[letter] ?? letter)
 }

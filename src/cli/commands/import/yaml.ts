@@ -3,23 +3,23 @@
 // of another program, is refused.
 import * as yaml from 'yaml'
 import {
-  base64Bytes,
-  checkWhole,
-  noNames,
-  twice,
-  type Written,
-  type WrittenNames,
+  checkWellFormed,
+  type DocumentNode,
+  decodeBase64,
+  duplicateNameMessage,
+  type MappingNode,
+  notAMappingMessage,
+  type ScalarNode,
   WrittenProblem,
-  type WrittenText,
-} from './written.js'
+} from './document.js'
 
 /** What aliases may repeat: a few lines can stand for more than any memory. */
-const repeatedCharactersMax = 16 * 1024 * 1024
+const expandedCharactersMax = 16 * 1024 * 1024
 /** An item without text takes memory, too. */
-const itemCharacters = 64
+const charactersPerNode = 64
 
 /** @throws WrittenProblem */
-export function readYaml(text: string): Written {
+export function parseYaml(text: string): DocumentNode {
   const lineCounter = new yaml.LineCounter()
   // Only text: what looks like a number is none. Equal names are looked for here, faster.
   const options = { schema: 'failsafe', resolveKnownTags: false, uniqueKeys: false } as const
@@ -27,139 +27,148 @@ export function readYaml(text: string): Written {
   for (const { errors } of documents) {
     const [problem] = errors
     if (problem === undefined) continue
-    const [what = ''] = problem.message.split(/ at line |\n/)
-    throw new WrittenProblem(problem.linePos?.[0].line ?? 1, what)
+    const [message = ''] = problem.message.split(/ at line |\n/)
+    throw new WrittenProblem(problem.linePos?.[0].line ?? 1, message)
   }
-  const reader = new Reader(text, lineCounter)
+  const converter = new YamlConverter(text, lineCounter)
   const [first, second] = documents.flatMap(({ contents }) => {
     // Of comments alone.
     const isEmpty = contents === null || (yaml.isScalar(contents) && contents.source === '')
     return isEmpty ? [] : [contents]
   })
-  if (first === undefined) throw new WrittenProblem(1, noNames)
+  if (first === undefined) throw new WrittenProblem(1, notAMappingMessage)
   if (second !== undefined) {
     const problem = 'a second document begins here; import each from a file of its own'
-    throw new WrittenProblem(reader.lineOf(second), problem)
+    throw new WrittenProblem(converter.lineOf(second), problem)
   }
-  return reader.value(first)
+  return converter.convert(first)
 }
 
-const tagOf = (name: string): string => `tag:yaml.org,2002:${name}`
-const textTags = ['str', 'int', 'float', 'bool', 'null', 'timestamp'].map(tagOf)
+const coreTag = (name: string): string => `tag:yaml.org,2002:${name}`
+const textTags = ['str', 'int', 'float', 'bool', 'null', 'timestamp'].map(coreTag)
 
-class Reader {
+class YamlConverter {
   readonly #source: string
-  readonly #lines: yaml.LineCounter
+  readonly #lineCounter: yaml.LineCounter
   /** By name; a later one takes the place of an earlier one. */
   readonly #anchors = new Map<string, yaml.Node>()
   /** Nodes that contain the one at hand: an alias of one of them never ends. */
-  readonly #open = new Set<yaml.Node>()
+  readonly #ancestors = new Set<yaml.Node>()
   /** Aliases that the node at hand is read for. */
-  #aliases = 0
-  #repeatedCharacters = 0
+  #aliasDepth = 0
+  #expandedCharacters = 0
 
   constructor(source: string, lines: yaml.LineCounter) {
     this.#source = source
-    this.#lines = lines
+    this.#lineCounter = lines
   }
 
   lineOf({ range }: yaml.Node): number {
-    return Math.max(1, this.#lines.linePos(range?.[0] ?? 0).line)
+    return Math.max(1, this.#lineCounter.linePos(range?.[0] ?? 0).line)
   }
 
   /** `isFlow`: it stands between brackets. */
-  value(node: yaml.Node, isFlow = false): Written {
+  convert(node: yaml.Node, isFlow = false): DocumentNode {
     const line = this.lineOf(node)
-    if (yaml.isAlias(node)) return this.#repeated(node, line)
-    if (this.#aliases > 0) this.#count(itemCharacters, line)
+    if (yaml.isAlias(node)) return this.#expandAlias(node, line)
+    if (this.#aliasDepth > 0) this.#countExpansion(charactersPerNode, line)
     const { anchor } = node as { anchor?: string }
-    if (anchor !== undefined && this.#aliases === 0) this.#anchors.set(anchor, node)
-    if (this.#open.has(node)) throw new WrittenProblem(line, 'it contains itself')
-    if (yaml.isScalar(node)) return this.#text(node, { line, isFlow })
-    this.#open.add(node)
-    const value = yaml.isMap(node) ? this.#names(node, line) : this.#list(node, line)
-    this.#open.delete(node)
+    if (anchor !== undefined && this.#aliasDepth === 0) this.#anchors.set(anchor, node)
+    if (this.#ancestors.has(node)) throw new WrittenProblem(line, 'it contains itself')
+    if (yaml.isScalar(node)) return this.#convertScalar(node, { line, isFlow })
+    this.#ancestors.add(node)
+    const value = yaml.isMap(node)
+      ? this.#convertMapping(node, line)
+      : this.#convertList(node, line)
+    this.#ancestors.delete(node)
     return value
   }
 
-  #repeated({ source }: yaml.Alias, line: number): Written {
+  #expandAlias({ source }: yaml.Alias, line: number): DocumentNode {
     const node = this.#anchors.get(source)
     if (node === undefined) throw new WrittenProblem(line, `there is no &${source} above`)
-    this.#aliases++
-    const value = this.value(node)
-    this.#aliases--
+    this.#aliasDepth++
+    const value = this.convert(node)
+    this.#aliasDepth--
     return value
   }
 
-  #count(characters: number, line: number): void {
-    this.#repeatedCharacters += characters
-    if (this.#repeatedCharacters <= repeatedCharactersMax) return
+  #countExpansion(characters: number, line: number): void {
+    this.#expandedCharacters += characters
+    if (this.#expandedCharacters <= expandedCharactersMax) return
     throw new WrittenProblem(line, 'its aliases repeat more than 16 MB')
   }
 
-  #list(node: yaml.Node, line: number): Written {
-    this.#checkTag(node, line, [tagOf('seq')])
+  #convertList(node: yaml.Node, line: number): DocumentNode {
+    this.#checkTag(node, line, [coreTag('seq')])
     const { items, flow } = node as yaml.YAMLSeq<yaml.Node>
-    return { kind: 'list', line, items: items.map((one) => this.value(one, flow === true)) }
+    return { kind: 'list', line, items: items.map((item) => this.convert(item, flow === true)) }
   }
 
-  #names(map: yaml.YAMLMap, line: number): WrittenNames {
-    this.#checkTag(map, line, [tagOf('map')])
-    const values = new Map<string, Written>()
-    const merged: Written[] = []
+  #convertMapping(map: yaml.YAMLMap, line: number): MappingNode {
+    this.#checkTag(map, line, [coreTag('map')])
+    const values = new Map<string, DocumentNode>()
+    const mergeSources: DocumentNode[] = []
     const isFlow = map.flow === true
     for (const { key, value } of map.items as yaml.Pair<yaml.Node, yaml.Node | null>[]) {
-      const name = this.value(key, isFlow)
-      const written = value === null ? nothing(name.line) : this.value(value, isFlow)
-      if (isMergeSign(key)) merged.push(written)
+      const name = this.convert(key, isFlow)
+      const valueNode = value === null ? nullScalar(name.line) : this.convert(value, isFlow)
+      if (isMergeKey(key)) mergeSources.push(valueNode)
       else if (name.kind !== 'text') throw new WrittenProblem(name.line, 'a name must be text')
-      else if (values.has(name.text)) throw new WrittenProblem(name.line, twice(name.text))
-      else values.set(name.text, written)
+      else if (values.has(name.text))
+        throw new WrittenProblem(name.line, duplicateNameMessage(name.text))
+      else values.set(name.text, valueNode)
     }
     // Its own names count more, and then those that were merged first.
-    for (const one of merged.flatMap((all) => (all.kind === 'list' ? all.items : [all]))) {
-      if (one.kind !== 'names') throw new WrittenProblem(one.line, 'what << merges must have names')
-      for (const [name, value] of one.values) if (!values.has(name)) values.set(name, value)
+    for (const item of mergeSources.flatMap((mergeSource) =>
+      mergeSource.kind === 'list' ? mergeSource.items : [mergeSource],
+    )) {
+      if (item.kind !== 'names')
+        throw new WrittenProblem(item.line, 'what << merges must have names')
+      for (const [name, value] of item.values) if (!values.has(name)) values.set(name, value)
     }
     return { kind: 'names', line, values }
   }
 
-  #text(node: yaml.Scalar, { line, isFlow }: { line: number; isFlow: boolean }): WrittenText {
+  #convertScalar(
+    node: yaml.Scalar,
+    { line, isFlow }: { line: number; isFlow: boolean },
+  ): ScalarNode {
     const { source: text = '', tag } = node
-    if (this.#aliases > 0) this.#count(text.length, line)
-    if (tag === tagOf('binary')) {
-      const bytes = base64Bytes(text)
+    if (this.#aliasDepth > 0) this.#countExpansion(text.length, line)
+    if (tag === coreTag('binary')) {
+      const bytes = decodeBase64(text)
       if (bytes === undefined) throw new WrittenProblem(line, 'it is not base64')
       return { kind: 'text', line, text: bytes.toString('base64'), bytes }
     }
     this.#checkTag(node, line, textTags)
-    if (node.type === 'QUOTE_DOUBLE') checkWhole(text, line)
-    if (node.type !== 'PLAIN' || tag === tagOf('str')) return { kind: 'text', line, text }
+    if (node.type === 'QUOTE_DOUBLE') checkWellFormed(text, line)
+    if (node.type !== 'PLAIN' || tag === coreTag('str')) return { kind: 'text', line, text }
     const [from, to] = node.range ?? [0, 0]
     if (isFlow && /(^|\s)\/\/(\s|.*\n)/.test(this.#source.slice(from, to))) {
       throw new WrittenProblem(line, 'a comment begins with #, not with //')
     }
-    return { kind: 'text', line, text, literal: literalOf(text) }
+    return { kind: 'text', line, text, literal: toJsonLiteral(text) }
   }
 
-  #checkTag(node: yaml.Node, line: number, known: readonly string[]): void {
+  #checkTag(node: yaml.Node, line: number, allowedTags: readonly string[]): void {
     const { tag } = node as { tag?: string }
-    if (tag === undefined || tag === '!' || known.includes(tag)) return
+    if (tag === undefined || tag === '!' || allowedTags.includes(tag)) return
     throw new WrittenProblem(
       line,
-      `import cannot store a value tagged ${tag.replace(tagOf(''), '!!')}`,
+      `import cannot store a value tagged ${tag.replace(coreTag(''), '!!')}`,
     )
   }
 }
 
-const nothing = (line: number): WrittenText => ({ kind: 'text', line, text: '', literal: 'null' })
+const nullScalar = (line: number): ScalarNode => ({ kind: 'text', line, text: '', literal: 'null' })
 
 /** In quotes it is a name like others. */
-const isMergeSign = (key: yaml.Node): boolean =>
+const isMergeKey = (key: yaml.Node): boolean =>
   yaml.isScalar(key) && key.type === 'PLAIN' && key.source === '<<'
 
 /** What a list, which is stored as JSON, has without quotes. */
-function literalOf(text: string): string | undefined {
+function toJsonLiteral(text: string): string | undefined {
   if (/^(~|null|Null|NULL|)$/.test(text)) return 'null'
   if (/^(true|True|TRUE|false|False|FALSE)$/.test(text)) return text.toLowerCase()
   return /^-?(0|[1-9]\d*)(\.\d+)?([eE][+-]?\d+)?$/.test(text) ? text : undefined

@@ -5,13 +5,13 @@
 import type { Connection } from '../../../connection/connect.js'
 import { pause } from '../../../connection/retry.js'
 import type { Member } from '../../../protocol/etcd/gen/rpc.js'
-import { memberUrl } from '../../../protocol/etcd/member-url.js'
+import { parseMemberUrl } from '../../../protocol/etcd/member-url.js'
 import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
-import { type CommandContext, CommandError } from '../../framework/context.js'
-import { surveyed } from '../../framework/endpoints.js'
-import { printedCommand } from '../../framework/printed-command.js'
+import { type CommandContext, CommandError } from '../../framework/command.js'
+import { surveyMembers } from '../../framework/endpoints.js'
+import { formatSuggestedCommand } from '../../framework/suggested-command.js'
 
-export interface Replacement {
+export interface ReplaceOptions {
   /** Decimal. */
   memberId: string
   /** Of the new member; empty: those of the old one. */
@@ -19,72 +19,75 @@ export interface Replacement {
 }
 
 /** How long each member may take to say that it is there. */
-const limitMs = 2000
+const statusTimeoutMs = 2000
 
-export async function replaceMember(ctx: CommandContext, options: Replacement): Promise<void> {
+export async function replaceMember(ctx: CommandContext, options: ReplaceOptions): Promise<void> {
   const { memberId } = options
-  const views = await surveyed(ctx, { limitMs })
-  const others = views.filter(({ member }) => member.ID !== memberId)
-  const old = views.find(({ member }) => member.ID === memberId)?.member
-  if (old === undefined) throw new EtcdError('memberNotFound')
-  const peerUrlList = options.peerUrlList.length > 0 ? options.peerUrlList : old.peerURLs
-  refuseLate(
-    others.map(({ member }) => member),
+  const views = await surveyMembers(ctx, { timeoutMs: statusTimeoutMs })
+  const otherMembers = views.filter(({ member }) => member.ID !== memberId)
+  const oldMember = views.find(({ member }) => member.ID === memberId)?.member
+  if (oldMember === undefined) throw new EtcdError('memberNotFound')
+  const peerUrlList = options.peerUrlList.length > 0 ? options.peerUrlList : oldMember.peerURLs
+  checkCanAddLearner(
+    otherMembers.map(({ member }) => member),
     peerUrlList,
   )
   // The old one may be who answered so far, and will not any more.
-  const endpoints = others.flatMap(({ answer }) => answer?.endpoint ?? [])
-  if (endpoints.length === 0) throw refusal('no other member answers')
+  const endpoints = otherMembers.flatMap(({ result }) => result?.endpoint ?? [])
+  if (endpoints.length === 0) throw nothingChangedError('no other member answers')
   const connection = await ctx.connect({ endpoints })
-  const name = old.name || BigInt(old.ID).toString(16)
+  const name = oldMember.name || BigInt(oldMember.ID).toString(16)
   const budget = ctx.commandBudget()
-  const removed = await connection.cluster.memberRemove({ ID: memberId }, budget())
+  const removeResponse = await connection.cluster.memberRemove({ ID: memberId }, budget())
   const peerUrls = peerUrlList.join(',')
-  const added = await addedLearner(ctx, connection, peerUrlList).catch((error) => {
-    const words = ['member', 'add', name, '--learner', '--peer-urls', peerUrls]
-    const rest = printedCommand(words, ctx, { endpoints })
+  const addResponse = await addLearnerWithRetry(ctx, connection, peerUrlList).catch((error) => {
+    const args = ['member', 'add', name, '--learner', '--peer-urls', peerUrls]
+    const addCommand = formatSuggestedCommand(args, ctx, { endpoints })
     ctx.warn(
-      `The old member is gone, and the new one was not added. This does the rest:\n  ${rest}\n`,
+      `The old member is gone, and the new one was not added. This does the rest:\n  ${addCommand}\n`,
     )
     throw error
   })
   // Only now: a reader that is gone, or a format that has no such answers, ends the command.
   try {
-    await ctx.print({ kind: 'memberRemove', response: removed, memberId })
-    await ctx.print({ kind: 'memberAdd', response: added, name, peerUrls })
+    await ctx.print({ kind: 'memberRemove', response: removeResponse, memberId })
+    await ctx.print({ kind: 'memberAdd', response: addResponse, name, peerUrls })
   } finally {
-    const id = BigInt(added.member?.ID ?? 0).toString(16)
-    const cluster = clusterText(added.members, { name, id: added.member?.ID })
-    const start = printedCommand(startWords(old, { name, peerUrlList, cluster }))
-    const promote = printedCommand(['member', 'promote', id], ctx, { endpoints })
+    const id = BigInt(addResponse.member?.ID ?? 0).toString(16)
+    const cluster = formatInitialCluster(addResponse.members, { name, id: addResponse.member?.ID })
+    const startCommand = formatSuggestedCommand(
+      serverStartArgs(oldMember, { name, peerUrlList, cluster }),
+    )
+    const promoteCommand = formatSuggestedCommand(['member', 'promote', id], ctx, { endpoints })
     ctx.warn(`Start it where it has no data yet, with certificates if the others have them:\n`)
-    ctx.warn(`  ${start}\nGive it a vote when it has caught up:\n  ${promote}\n`)
+    ctx.warn(`  ${startCommand}\nGive it a vote when it has caught up:\n  ${promoteCommand}\n`)
   }
 }
 
-const refusal = (why: string): CommandError =>
-  new CommandError(`nothing was changed: ${why}`, { exitCode: 1 })
+const nothingChangedError = (reason: string): CommandError =>
+  new CommandError(`nothing was changed: ${reason}`, { exitCode: 1 })
 
 /** What a cluster says no to when the old member is gone already. */
-function refuseLate(others: readonly Member[], peerUrlList: readonly string[]): void {
-  const learner = others.find(({ isLearner }) => isLearner)
+function checkCanAddLearner(otherMembers: readonly Member[], peerUrlList: readonly string[]): void {
+  const learner = otherMembers.find(({ isLearner }) => isLearner)
   if (learner !== undefined) {
     const name = learner.name || BigInt(learner.ID).toString(16)
-    throw refusal(
+    throw nothingChangedError(
       `${name} is still a learner, and there may be only one at a time; promote it first`,
     )
   }
-  for (const { name, peerURLs } of others) {
-    const taken = peerURLs.find((url) => peerUrlList.includes(url))
-    if (taken !== undefined) throw refusal(`${taken} is the peer URL of ${name}`)
+  for (const { name, peerURLs } of otherMembers) {
+    const conflictingUrl = peerURLs.find((url) => peerUrlList.includes(url))
+    if (conflictingUrl !== undefined)
+      throw nothingChangedError(`${conflictingUrl} is the peer URL of ${name}`)
   }
 }
 
 /** What passes when the others have a leader again: the old member may have been theirs. */
-const passing: readonly unknown[] = ['noLeader', 'leaderChanged', 'unhealthy']
-const pauseMs = 200
+const transientCodes: readonly unknown[] = ['noLeader', 'leaderChanged', 'unhealthy']
+const retryDelayMs = 200
 
-async function addedLearner(
+async function addLearnerWithRetry(
   ctx: CommandContext,
   { cluster }: Pick<Connection, 'cluster'>,
   peerUrlList: readonly string[],
@@ -94,51 +97,63 @@ async function addedLearner(
     try {
       return await cluster.memberAdd({ peerURLs: [...peerUrlList], isLearner: true }, budget())
     } catch (error) {
-      const mayPass = error instanceof EtcdError && passing.includes(error.code)
-      if (!mayPass || budget().deadlineMs < pauseMs) throw error
-      await pause(ctx, pauseMs, { signal: ctx.signal })
+      const isTransient = error instanceof EtcdError && transientCodes.includes(error.code)
+      if (!isTransient || budget().deadlineMs < retryDelayMs) throw error
+      await pause(ctx, retryDelayMs, { signal: ctx.signal })
     }
   }
 }
 
-const clusterText = (members: readonly Member[], added: { name: string; id: string | undefined }) =>
+const formatInitialCluster = (
+  members: readonly Member[],
+  newMember: { name: string; id: string | undefined },
+) =>
   members
     .flatMap(({ ID, name, peerURLs }) =>
-      peerURLs.map((url) => `${ID === added.id ? added.name : name}=${url}`),
+      peerURLs.map((url) => `${ID === newMember.id ? newMember.name : name}=${url}`),
     )
     .join(',')
 
 /** The flags that are the same for `tsctl server` and for etcd. */
-function startWords(
-  old: Member,
+function serverStartArgs(
+  oldMember: Member,
   { name, peerUrlList, cluster }: { name: string; peerUrlList: readonly string[]; cluster: string },
 ): readonly string[] {
-  const host = placeOf(peerUrlList[0] ?? '')
+  const host = urlHost(peerUrlList[0] ?? '')
   // On the new machine clients find it at the port of the old one.
-  const clientUrls = old.clientURLs.map((url) => {
-    const { scheme, port } = memberUrl(url)
+  const clientUrls = oldMember.clientURLs.map((url) => {
+    const { scheme, port } = parseMemberUrl(url)
     return `${scheme}://${host}${port === '' ? '' : `:${port}`}`
   })
   const clients = clientUrls.length > 0 ? clientUrls : [`http://${host}:2379`]
   return [
-    ...['server', '--name', name, '--initial-cluster-state', 'existing'],
-    ...['--initial-cluster', cluster],
-    ...['--initial-advertise-peer-urls', peerUrlList.join(',')],
-    ...['--listen-peer-urls', peerUrlList.map(bindable).join(',')],
-    ...['--advertise-client-urls', clients.join(',')],
-    ...['--listen-client-urls', clients.map(bindable).join(',')],
+    'server',
+    '--name',
+    name,
+    '--initial-cluster-state',
+    'existing',
+    '--initial-cluster',
+    cluster,
+    '--initial-advertise-peer-urls',
+    peerUrlList.join(','),
+    '--listen-peer-urls',
+    peerUrlList.map(toListenUrl).join(','),
+    '--advertise-client-urls',
+    clients.join(','),
+    '--listen-client-urls',
+    clients.map(toListenUrl).join(','),
   ]
 }
 
 /** As it stands in a URL. */
-const placeOf = (url: string): string => {
-  const { host } = memberUrl(url)
+const urlHost = (url: string): string => {
+  const { host } = parseMemberUrl(url)
   return host.includes(':') ? `[${host}]` : host
 }
 
 /** A server listens at an address. Where there is only a name, at all that the machine has. */
-const bindable = (url: string): string => {
-  const { scheme, host, port } = memberUrl(url)
-  const isName = !/^[\d.]+$/.test(host) && !host.includes(':') && host !== 'localhost'
-  return isName ? `${scheme}://0.0.0.0:${port}` : url
+const toListenUrl = (url: string): string => {
+  const { scheme, host, port } = parseMemberUrl(url)
+  const isHostName = !/^[\d.]+$/.test(host) && !host.includes(':') && host !== 'localhost'
+  return isHostName ? `${scheme}://0.0.0.0:${port}` : url
 }

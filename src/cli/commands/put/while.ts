@@ -2,11 +2,11 @@
 // a service registers itself without a line of code.
 
 import { register } from '../../../connection/concurrency/registration.js'
-import { runToEnd } from '../../framework/child.js'
-import { bytes, type CommandContext } from '../../framework/context.js'
-import { shownText } from '../../output/shown-text.js'
+import { runInForeground } from '../../framework/child-process.js'
+import { argToBytes, type CommandContext } from '../../framework/command.js'
+import { displayText } from '../../output/display-text.js'
 
-export interface WhileOptions {
+export interface PutWhileOptions {
   readonly key: string
   readonly value: string
   /** How long the key stays when this machine dies. */
@@ -14,21 +14,23 @@ export interface WhileOptions {
   readonly command: readonly string[]
 }
 
-export async function putWhile(ctx: CommandContext, options: WhileOptions): Promise<void> {
+export async function putWhile(ctx: CommandContext, options: PutWhileOptions): Promise<void> {
   const { value, ttlSeconds, command } = options
   const budget = ctx.commandBudget()
   const connection = await ctx.connect()
-  const key = bytes(options.key)
-  const name = shownText(key)
+  const key = argToBytes(options.key)
+  const name = displayText(key)
   const registration = await register(connection, {
-    ...{ key, value: bytes(value), ttlSeconds, isNew: true, call: budget() },
-    onChange: (isThere) =>
-      ctx.warn(
-        isThere ? `${name} is there again\n` : `${name} is gone; it will be written again\n`,
-      ),
+    key,
+    value: argToBytes(value),
+    ttlSeconds,
+    isNew: true,
+    call: budget(),
+    onChange: (exists) =>
+      ctx.warn(exists ? `${name} was restored\n` : `${name} is gone; it will be written again\n`),
   })
   try {
-    await runToEnd(ctx, command, ctx.env)
+    await runInForeground(ctx, command, ctx.env)
   } finally {
     // How the command ended is what counts. The lease takes the key away in any case.
     await registration.end().catch(() => undefined)

@@ -11,16 +11,19 @@
 // Etcd passes over keys that it does not know. Here the log warns of them, and inside a section
 // about TLS they stop the server: whoever wrote one there wanted to keep somebody out.
 import { parse } from 'yaml'
-import { UsageError } from '../../framework/context.js'
-import { allSettings, type FlagTexts, type Named } from './setting.js'
+import { UsageError } from '../../framework/command.js'
+import { allSettings, type FlagLookup, type SettingDescription } from './setting.js'
 
 /** Sections that say who may come in. The last two are Go's own names, which etcd reads, too. */
-const guardingSections: readonly string[] = [
-  ...['client-transport-security', 'peer-transport-security', 'clienttlsinfo', 'peertlsinfo'],
+const securitySections: readonly string[] = [
+  'client-transport-security',
+  'peer-transport-security',
+  'clienttlsinfo',
+  'peertlsinfo',
 ]
 
 /** By its key in lower case. */
-const byKey: ReadonlyMap<string, Named> = new Map(
+const settingsByKey: ReadonlyMap<string, SettingDescription> = new Map(
   allSettings.flatMap((setting) => {
     const { flag, former = [], keys = [] } = setting
     return [flag, ...former, ...keys].map((key) => [key.toLowerCase(), setting] as const)
@@ -28,32 +31,36 @@ const byKey: ReadonlyMap<string, Named> = new Map(
 )
 
 const isSection = (key: string): boolean =>
-  [...byKey.keys()].some((each) => each.startsWith(`${key}.`)) || guardingSections.includes(key)
+  [...settingsByKey.keys()].some((item) => item.startsWith(`${key}.`)) ||
+  securitySections.includes(key)
 
 /** @throws UsageError when the content is not YAML, or a key has a value that it cannot have */
-export function readConfigFile(content: string): { texts: FlagTexts; unknown: string[] } {
+export function readConfigFile(content: string): { texts: FlagLookup; unknownKeys: string[] } {
   const texts = new Map<string, string>()
-  const unknown: string[] = []
-  const read = (part: unknown, path: readonly string[]): void => {
-    for (const [key, value] of Object.entries(mapping(part, path.join('.') || 'the file'))) {
-      const inner = [...path, key]
-      const place = inner.join('.').toLowerCase()
-      const setting = byKey.get(place)
-      if (isSection(place)) read(value, inner)
-      else if (isNothing(value)) continue
-      else if (setting !== undefined) texts.set(setting.flag, textOf(setting, value))
-      else if (guardingSections.includes(path[0]?.toLowerCase() ?? '')) throw notObeyed(inner)
-      else unknown.push(inner.join('.'))
+  const unknownKeys: string[] = []
+  const readSection = (section: unknown, path: readonly string[]): void => {
+    for (const [key, value] of Object.entries(
+      expectMapping(section, path.join('.') || 'the file'),
+    )) {
+      const keyPath = [...path, key]
+      const dottedKey = keyPath.join('.').toLowerCase()
+      const setting = settingsByKey.get(dottedKey)
+      if (isSection(dottedKey)) readSection(value, keyPath)
+      else if (isEmptyValue(value)) continue
+      else if (setting !== undefined) texts.set(setting.flag, toFlagValue(setting, value))
+      else if (securitySections.includes(path[0]?.toLowerCase() ?? ''))
+        throw unknownSecurityKeyError(keyPath)
+      else unknownKeys.push(keyPath.join('.'))
     }
   }
-  read(parsed(content), [])
-  return { texts: (name) => texts.get(name), unknown }
+  readSection(parseYaml(content), [])
+  return { texts: (name) => texts.get(name), unknownKeys }
 }
 
-const isNothing = (value: unknown): boolean =>
+const isEmptyValue = (value: unknown): boolean =>
   value === null || value === undefined || value === '' || (Array.isArray(value) && !value.length)
 
-function notObeyed(path: readonly string[]): UsageError {
+function unknownSecurityKeyError(path: readonly string[]): UsageError {
   const key = path.join('.')
   return new UsageError(
     `${key} in the configuration file is not a setting, so it guards nothing`,
@@ -61,7 +68,7 @@ function notObeyed(path: readonly string[]): UsageError {
   )
 }
 
-function parsed(content: string): unknown {
+function parseYaml(content: string): unknown {
   try {
     // Of 1.1, as etcd's reader: `yes` and `off` are truth values there.
     return parse(content, { version: '1.1', uniqueKeys: true, intAsBigInt: true })
@@ -71,15 +78,16 @@ function parsed(content: string): unknown {
   }
 }
 
-function mapping(value: unknown, what: string): Record<string, unknown> {
+function expectMapping(value: unknown, description: string): Record<string, unknown> {
   if (value === null || value === undefined) return {}
   if (typeof value === 'object' && !Array.isArray(value)) return { ...value }
-  throw new UsageError(`invalid ${what}: not a mapping`, 1)
+  throw new UsageError(`invalid ${description}: not a mapping`, 1)
 }
 
-function textOf(setting: Named, value: unknown): string {
+function toFlagValue(setting: SettingDescription, value: unknown): string {
   const { flag: name } = setting
-  if (Array.isArray(value)) return value.map((each) => element(scalarText(name, each))).join(',')
+  if (Array.isArray(value))
+    return value.map((item) => quoteListItem(scalarText(name, item))).join(',')
   // A number without a unit stands for nanoseconds, as in Go's JSON.
   const isBareDuration =
     typeof value === 'bigint' && 'kind' in setting && setting.kind === 'duration'
@@ -87,7 +95,7 @@ function textOf(setting: Named, value: unknown): string {
 }
 
 /** A name may hold a comma of its own, which does not end it in a file. */
-const element = (text: string): string =>
+const quoteListItem = (text: string): string =>
   /[",]/.test(text) ? `"${text.replaceAll('"', '""')}"` : text
 
 /** A mapping, or a date without quotes, is not a text that anybody meant. */

@@ -3,63 +3,68 @@
 // error, what was plainly meant.
 
 import type { LogLevel } from '../../../platform/log.js'
-import { millisecondsText } from '../../../protocol/etcd/duration.js'
+import { formatMilliseconds } from '../../../protocol/etcd/duration.js'
 import {
-  boolean,
-  count,
-  durationMs,
-  list,
-  localPath,
-  natural,
+  parseBool,
+  parseCsvList,
+  parseGoDurationMs,
+  parseLocalPath,
+  parseSafeInt,
+  parseSafeUint,
   ValueError,
-} from '../../framework/values.js'
-import type { FlagTexts, Setting, TokenConfig, Values } from './setting.js'
+} from '../../framework/flag-values.js'
+import type { FlagLookup, Setting, SettingValues, TokenConfig } from './setting.js'
 
-interface Context {
+interface ParseContext {
   setting: Setting
   /** What else was given, for a text whose meaning depends on it. */
-  others: FlagTexts
+  otherFlags: FlagLookup
 }
 
-type Reader<T> = (text: string, context: Context) => T
+type Parser<T> = (text: string, context: ParseContext) => T
 
 /** What help calls the value, and its reader. Each throws a ValueError for a text that is none. */
-const kinds: { readonly [K in keyof Values]: readonly [placeholder: string, Reader<Values[K]>] } = {
-  text: ['string', plain],
-  directory: ['string', (text) => localPath(plain(text)) || undefined],
-  file: ['file', (text) => localPath(plain(text)) || undefined],
-  urls: ['urls', elements],
-  names: ['names', elements],
-  commonNames: ['names', elements],
-  origins: ['names', (text) => text.split(',').map((each) => each.trim())],
-  int: ['int', natural],
-  signed: ['int', count],
-  ms: ['ms', natural],
-  duration: ['duration', durationMs],
-  toggle: ['', boolean],
-  version: ['version', version],
-  retention: ['string', (text, { others }) => retention(text, others('auto-compaction-mode'))],
-  token: ['string', authToken],
+const kinds: {
+  readonly [K in keyof SettingValues]: readonly [placeholder: string, Parser<SettingValues[K]>]
+} = {
+  text: ['string', parseBareText],
+  directory: ['string', (text) => parseLocalPath(parseBareText(text)) || undefined],
+  file: ['file', (text) => parseLocalPath(parseBareText(text)) || undefined],
+  urls: ['urls', parseList],
+  names: ['names', parseList],
+  commonNames: ['names', parseList],
+  origins: ['names', (text) => text.split(',').map((item) => item.trim())],
+  int: ['int', parseSafeUint],
+  signed: ['int', parseSafeInt],
+  ms: ['ms', parseSafeUint],
+  duration: ['duration', parseGoDurationMs],
+  toggle: ['', parseBool],
+  version: ['version', parseVersion],
+  retention: [
+    'string',
+    (text, { otherFlags }) => parseRetention(text, otherFlags('auto-compaction-mode')),
+  ],
+  token: ['string', parseAuthToken],
   json: ['json', (text) => text],
-  level: ['string', logLevel],
+  level: ['string', parseLogLevel],
 }
 
 /** What stands behind the name of its flag; nothing: it is a switch. */
-export function placeholder({ kind }: Setting): string {
+export function helpPlaceholder({ kind }: Setting): string {
   const name = kind === 'choice' ? 'string' : kinds[kind][0]
   return name === '' ? '' : ` <${name}>`
 }
 
 /** Its default as one would type it; undefined: nothing, zero or no. */
-export function defaultText({ kind, value }: Setting): string | undefined {
+export function formatDefault({ kind, value }: Setting): string | undefined {
   if (kind === 'token') return 'simple'
   if (!value) return undefined
-  const text = kind === 'duration' ? millisecondsText(Number(value)) : String(value)
+  const text = kind === 'duration' ? formatMilliseconds(Number(value)) : String(value)
   return text === '' ? undefined : text
 }
 
 /** @throws ValueError */
-export function settingValue(text: string, context: Context): unknown {
+export function parseSettingValue(text: string, context: ParseContext): unknown {
   const { kind, options = [] } = context.setting
   return kind === 'choice' ? oneOf(text, options) : kinds[kind][1](text, context)
 }
@@ -68,43 +73,43 @@ export function settingValue(text: string, context: Context): unknown {
  * The text of a name or a path, which has no blanks and quotes around it: a directory for the data
  * that is called `"/data"` is not the one that somebody meant.
  */
-function plain(text: string): string {
-  const [odd] = /^[\s"'\ufeff]|[\s"'\ufeff]$/.exec(text) ?? []
-  if (odd === undefined) return text
-  const what = /["']/.test(odd) ? 'a quotation mark' : 'a blank'
-  throw new ValueError(`${what} at its end would be part of it`)
+function parseBareText(text: string): string {
+  const [strayChar] = /^[\s"'\ufeff]|[\s"'\ufeff]$/.exec(text) ?? []
+  if (strayChar === undefined) return text
+  const description = /["']/.test(strayChar) ? 'a quotation mark' : 'a blank'
+  throw new ValueError(`${description} at its end would be part of it`)
 }
 
 /** Names or URLs with commas between them; blanks around one, and empty ones, do not count. */
-function elements(text: string): readonly string[] {
-  return list(text)
-    .map((each) => each.trim())
-    .filter((each) => each !== '')
+function parseList(text: string): readonly string[] {
+  return parseCsvList(text)
+    .map((item) => item.trim())
+    .filter((item) => item !== '')
 }
 
 function oneOf<T extends string>(text: string, allowed: readonly T[]): T {
-  const found = allowed.find((each) => each.toLowerCase() === text.toLowerCase())
-  if (found === undefined) throw new ValueError(`${text} is not one of ${allowed.join(', ')}`)
-  return found
+  const match = allowed.find((item) => item.toLowerCase() === text.toLowerCase())
+  if (match === undefined) throw new ValueError(`${text} is not one of ${allowed.join(', ')}`)
+  return match
 }
 
 /** Major and minor, as in 3.4 or 3.4.0. */
-function version(text: string): string {
+function parseVersion(text: string): string {
   const [, numbers] = /^v?(\d+\.\d+)(\.\d+)?$/.exec(text) ?? []
   if (numbers === undefined) throw new ValueError(`${text} is not a version`)
   return `${numbers}.0`
 }
 
 /** A bare number counts hours in periodic mode, revisions in revision mode. */
-function retention(text: string, mode: string | undefined): number {
-  if (mode?.toLowerCase() === 'revision') return count(text)
-  return /^\d+$/.test(text) ? natural(text) * 60 * 60 * 1000 : durationMs(text)
+function parseRetention(text: string, mode: string | undefined): number {
+  if (mode?.toLowerCase() === 'revision') return parseSafeInt(text)
+  return /^\d+$/.test(text) ? parseSafeUint(text) * 60 * 60 * 1000 : parseGoDurationMs(text)
 }
 
 const levels = ['debug', 'info', 'warn', 'error', 'panic', 'fatal'] as const
 
 /** A panic of etcd is an error here. */
-function logLevel(text: string): LogLevel {
+function parseLogLevel(text: string): LogLevel {
   const level = oneOf(text.replace(/^dpanic$/i, 'panic').replace(/^warning$/i, 'warn'), levels)
   return level === 'panic' ? 'error' : level
 }
@@ -117,16 +122,16 @@ function logLevel(text: string): LogLevel {
 // Without a private key tokens can be checked but not made, unless the method needs only a secret.
 
 const defaultTtl = '5m'
-const known = ['sign-method', 'priv-key', 'pub-key', 'ttl']
+const jwtOptionNames = ['sign-method', 'priv-key', 'pub-key', 'ttl']
 
 /** @throws ValueError */
-export function authToken(text: string): TokenConfig {
-  const [kind, ...words] = text.split(',')
-  const options = new Map(words.map(option))
-  if (options.size < words.length) throw new ValueError('an option is given twice')
+export function parseAuthToken(text: string): TokenConfig {
+  const [kind, ...optionTexts] = text.split(',')
+  const options = new Map(optionTexts.map(parseOption))
+  if (options.size < optionTexts.length) throw new ValueError('an option is given twice')
   if (kind === 'simple') return { kind }
   if (kind !== 'jwt') throw new ValueError('the kind must be simple or jwt')
-  const unknown = [...options.keys()].find((name) => !known.includes(name))
+  const unknown = [...options.keys()].find((name) => !jwtOptionNames.includes(name))
   if (unknown !== undefined) throw new ValueError(`unknown option ${unknown}`)
   const signMethod = options.get('sign-method')
   if (!signMethod) throw new ValueError('sign-method is missing')
@@ -136,16 +141,16 @@ export function authToken(text: string): TokenConfig {
     kind,
     signMethod,
     // With zero no token would outlive the login that made it.
-    ttlMs: durationMs(options.get('ttl') || defaultTtl) || durationMs(defaultTtl),
+    ttlMs: parseGoDurationMs(options.get('ttl') || defaultTtl) || parseGoDurationMs(defaultTtl),
     ...(privateKeyFile && { privateKeyFile }),
     ...(publicKeyFile && { publicKeyFile }),
   }
 }
 
-function option(word: string): readonly [name: string, value: string] {
-  const [name, value, ...more] = word.split('=')
-  if (name === undefined || value === undefined || more.length > 0) {
-    throw new ValueError(`${word} is not of the form name=value`)
+function parseOption(text: string): readonly [name: string, value: string] {
+  const [name, value, ...rest] = text.split('=')
+  if (name === undefined || value === undefined || rest.length > 0) {
+    throw new ValueError(`${text} is not of the form name=value`)
   }
   return [name, value]
 }

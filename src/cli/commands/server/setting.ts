@@ -2,46 +2,55 @@
 // and those that set nothing here. The parser of flags, the reader of configuration files and the
 // manual go by these lists, and a test holds them against the lists of the releases.
 
-import type { Named, Setting } from '../../../server/setting.js'
+import type { Setting, SettingDescription } from '../../../server/setting.js'
 import { logSettings, settings } from '../../../server/settings.js'
-import type { Environment } from '../../framework/context.js'
-import { type InertSetting, inertSettings } from './inert-settings.js'
+import type { Environment } from '../../framework/command.js'
+import { type UnsupportedSetting, unsupportedSettings } from './unsupported-settings.js'
 
-export type { Named, Setting, TokenConfig, Values } from '../../../server/setting.js'
+export type {
+  Setting,
+  SettingDescription,
+  SettingValues,
+  TokenConfig,
+} from '../../../server/setting.js'
 export type { LogSettings, ServerConfig } from '../../../server/settings.js'
-export { type InertSetting, inertSettings, logSettings, settings }
+export { logSettings, settings, type UnsupportedSetting, unsupportedSettings }
 
 /** The settings of a member that etcd has as features, too, by the names of those. */
-export const gates: ReadonlyMap<string, string> = new Map(
+export const settingsByGate: ReadonlyMap<string, string> = new Map(
   Object.entries(settings).flatMap(([name, { gate }]) =>
     gate === undefined ? [] : [[gate, name]],
   ),
 )
 
 /** Sets several others. */
-export const gatesSetting: Named = {
+export const featureGatesSetting: SettingDescription = {
   flag: 'feature-gates',
-  about: `name=true,...; known: ${[...gates.keys()].toSorted().join(', ')}`,
+  about: `name=true,...; known: ${[...settingsByGate.keys()].toSorted().join(', ')}`,
 }
 
-export const allSettings: readonly (Named | Setting | InertSetting)[] = [
+export const allSettings: readonly (SettingDescription | Setting | UnsupportedSetting)[] = [
   ...Object.values({ ...settings, ...logSettings }),
-  ...[gatesSetting, ...inertSettings],
+  featureGatesSetting,
+  ...unsupportedSettings,
 ]
 
 /** What was given for a flag, by its name; undefined: nothing. */
-export type FlagTexts = (name: string) => string | undefined
+export type FlagLookup = (name: string) => string | undefined
 
 /**
  * Flags as typed, by their camel case name, and variables; a flag beats its variable. An empty
  * variable is none, as in etcd: what a file of variables leaves empty keeps its default.
  */
-export function givenTexts(typed: Readonly<Record<string, unknown>>, env: Environment): FlagTexts {
+export function createFlagLookup(
+  flags: Readonly<Record<string, unknown>>,
+  env: Environment,
+): FlagLookup {
   return (name) => {
-    const value = typed[camelCase(name)]
+    const value = flags[camelCase(name)]
     if (value !== undefined) return String(value)
     const variable = `ETCD_${name.toUpperCase().replaceAll('-', '_')}`
-    return unquoted(env[variable] ?? env[`\ufeff${variable}`] ?? '') || undefined
+    return unquoteEnvValue(env[variable] ?? env[`\ufeff${variable}`] ?? '') || undefined
   }
 }
 
@@ -50,7 +59,7 @@ export function givenTexts(typed: Readonly<Record<string, unknown>>, env: Enviro
  * the value what the others take away: blanks and the CR of Windows at its end, and one pair of
  * quotes around it. The byte-order mark of Windows stays in front of the first name.
  */
-function unquoted(value: string): string {
+function unquoteEnvValue(value: string): string {
   const text = value.trim()
   return /^(["'])((?!\1).)*\1$/s.test(text) ? text.slice(1, -1) : text
 }

@@ -1,20 +1,23 @@
 // terminal-log.ts: formats the server's log for a terminal. It is loaded lazily, because it
 // measures text.
-import { withoutControls } from '../../output/shown-text.js'
-import { cutTo } from '../../output/text-width.js'
+import { escapeControls } from '../../output/display-text.js'
+import { truncateText } from '../../output/text-width.js'
 
 /**
  * A line of the log for a person at a terminal: `12:04:09 WARN  slow fdatasync took=1.2s`. What is
  * only for information has one line of the terminal at most.
  */
-export function shortLine(line: string, columns = Infinity): string {
+export function formatTerminalLogLine(line: string, columns = Infinity): string {
   const { level, ts, caller: _, msg, ...fields } = JSON.parse(line) as Record<string, unknown>
   const time = new Date(String(ts)).toTimeString().slice(0, 8)
-  const rest = Object.entries(fields).map(([name, value]) => {
+  const fieldTexts = Object.entries(fields).map(([name, value]) => {
     return `${name}=${typeof value === 'string' ? value : JSON.stringify(value)}`
   })
-  const isCalm = level === 'info' || level === 'debug'
-  const mark = isCalm ? '' : `${String(level).toUpperCase().padEnd(5)} `
-  const text = withoutControls([`${time} ${mark}${msg}`, ...rest].join(' ')).replaceAll('\n', ' ')
-  return `${isCalm ? cutTo(text, columns) : text}\n`
+  const isInformational = level === 'info' || level === 'debug'
+  const levelLabel = isInformational ? '' : `${String(level).toUpperCase().padEnd(5)} `
+  const text = escapeControls([`${time} ${levelLabel}${msg}`, ...fieldTexts].join(' ')).replaceAll(
+    '\n',
+    ' ',
+  )
+  return `${isInformational ? truncateText(text, columns) : text}\n`
 }

@@ -1,23 +1,23 @@
 // snapshot restore: makes the data directory of a new member from a snapshot file, without a
 // server. `tsctl server` or a real etcd starts from it.
 import path from 'node:path'
-import { bucketPlace } from '../../../data/s3/place.js'
+import { parseS3Location } from '../../../data/s3/location.js'
+import { createEtcdutlLog } from '../../../data/snapshot/etcdutl-log.js'
 import {
   bumpProblem,
   type RestoreOptions,
   restoreDefaults,
   restoreSnapshot,
 } from '../../../data/snapshot/restore.js'
-import { toolLog } from '../../../data/snapshot/tool-log.js'
 import {
   type CommandContext,
   CommandError,
   defineCommand,
   UsageError,
-} from '../../framework/context.js'
-import { printedCommand } from '../../framework/printed-command.js'
+} from '../../framework/command.js'
+import { parseLocalPath, parseUint64 } from '../../framework/flag-values.js'
 import { withSpinner } from '../../framework/progress-line.js'
-import { localPath, uint64 } from '../../framework/values.js'
+import { formatSuggestedCommand } from '../../framework/suggested-command.js'
 
 export interface RestoreCommandOptions {
   file: string
@@ -25,14 +25,14 @@ export interface RestoreCommandOptions {
 }
 
 export const restoreCommand = defineCommand({
-  words: (command) =>
+  declareArgs: (command) =>
     command
       .argument('<filename>')
-      .option('--data-dir <string>', 'directory to make; default: NAME.etcd', localPath, '')
+      .option('--data-dir <string>', 'directory to make; default: NAME.etcd', parseLocalPath, '')
       .option(
         '--wal-dir <string>',
         'directory for the log; default: member/wal in --data-dir',
-        localPath,
+        parseLocalPath,
         '',
       )
       .option('--name <string>', 'name of the member', restoreDefaults.name)
@@ -56,9 +56,14 @@ export const restoreCommand = defineCommand({
         'for a file copied from a data directory, without a digest',
         false,
       )
-      .option('--bump-revision <uint>', 'how much to raise the revision by', uint64, 0n)
+      .option('--bump-revision <uint>', 'how much to raise the revision by', parseUint64, 0n)
       .option('--mark-compacted', 'mark all revisions up to the raised one as compacted', false)
-      .option('--initial-memory-map-size <uint>', 'accepted and ignored', uint64, memoryMapBytes),
+      .option(
+        '--initial-memory-map-size <uint>',
+        'accepted and ignored',
+        parseUint64,
+        memoryMapBytes,
+      ),
   options(flags, args): RestoreCommandOptions {
     const [file, ...rest] = args
     if (file === undefined || rest.length > 0) {
@@ -67,9 +72,16 @@ export const restoreCommand = defineCommand({
     const { dataDir, walDir, name, initialCluster, initialClusterToken } = flags
     const { initialAdvertisePeerUrls, skipHashCheck, markCompacted } = flags
     const restore = {
-      ...{ dataDir, walDir, name, initialCluster, initialClusterToken, initialAdvertisePeerUrls },
+      dataDir,
+      walDir,
+      name,
+      initialCluster,
+      initialClusterToken,
+      initialAdvertisePeerUrls,
       // A sum that no revision can be is refused when the last revision of the file is known.
-      ...{ skipHashCheck, markCompacted, bumpRevision: Number(flags.bumpRevision) },
+      skipHashCheck,
+      markCompacted,
+      bumpRevision: Number(flags.bumpRevision),
     }
     const problem = bumpProblem(restore)
     if (problem !== undefined) throw new UsageError(problem)
@@ -79,19 +91,22 @@ export const restoreCommand = defineCommand({
     // Ctrl-C removes what was made so far.
     ctx.catchInterrupts()
     const { files, signal } = ctx
-    const log = toolLog(ctx)
+    const log = createEtcdutlLog(ctx)
     try {
-      const { dataDir } = await withSpinner(ctx, `Restoring ${file}`, (show) =>
-        withFile(ctx, { file, restore }, (snapshot) =>
+      const { dataDir } = await withSpinner(ctx, `Restoring ${file}`, (showProgress) =>
+        withSnapshotFile(ctx, { file, restore }, (snapshot) =>
           restoreSnapshot(snapshot, restore, {
-            ...{ files, signal, ...(log && { log }) },
-            progress: ({ readBytes, totalBytes }) => show({ doneBytes: readBytes, totalBytes }),
+            files,
+            signal,
+            ...(log && { log }),
+            progress: ({ readBytes, totalBytes }) =>
+              showProgress({ doneBytes: readBytes, totalBytes }),
           }),
         ),
       )
       if (ctx.stderr.isTTY && !log) {
-        const made = `${file} is restored: member ${restore.name} in ${dataDir}`
-        ctx.warn(`${made}\nstart it: ${startLine(restore, dataDir)}\n`)
+        const summary = `${file} is restored: member ${restore.name} in ${dataDir}`
+        ctx.warn(`${summary}\nstart it: ${formatStartCommand(restore, dataDir)}\n`)
       }
     } catch (error) {
       if (!signal.aborted) throw error
@@ -105,48 +120,52 @@ export const restoreCommand = defineCommand({
 const memoryMapBytes = 10n * 1024n ** 3n
 
 /** A moment of a backup becomes a file first, beside the directory that is made of it. */
-async function withFile<T>(
+async function withSnapshotFile<T>(
   ctx: CommandContext,
   { file, restore: { dataDir, name } }: RestoreCommandOptions,
   work: (file: string) => Promise<T>,
 ): Promise<T> {
-  const { backupWord, saveFile } = await import('../../../data/keyspace/saved-file.js')
-  const word = await backupWord(file, ctx)
+  const { parseBackupSpec, saveSourceAsSnapshot } = await import(
+    '../../../data/keyspace/save-source.js'
+  )
+  const backupSpec = await parseBackupSpec(file, ctx)
   const target = path.resolve(dataDir || `${name}.etcd`)
-  const names = await ctx.files.list(target).catch(() => [])
+  const existingEntries = await ctx.files.list(target).catch(() => [])
   // A directory that is taken is refused before anything is written.
-  if (names.length > 0) return work(file)
-  if (word === undefined) return fetchedOnce(ctx, file, work)
-  const saved = `${target}.snapshot`
-  if (await ctx.files.exists(saved)) throw new CommandError(`${saved} exists`, { exitCode: 1 })
+  if (existingEntries.length > 0) return work(file)
+  if (backupSpec === undefined) return withObjectKeptOpen(ctx, file, work)
+  const tempFile = `${target}.snapshot`
+  if (await ctx.files.exists(tempFile))
+    throw new CommandError(`${tempFile} exists`, { exitCode: 1 })
   try {
-    await saveFile(saved, word, ctx)
-    return await work(saved)
+    await saveSourceAsSnapshot(tempFile, backupSpec, ctx)
+    return await work(tempFile)
   } finally {
-    await ctx.files.remove(saved)
+    await ctx.files.remove(tempFile)
   }
 }
 
 /** It is checked first, and read then. Only an object that nobody has open is fetched again. */
-async function fetchedOnce<T>(
+async function withObjectKeptOpen<T>(
   { files }: CommandContext,
   file: string,
   work: (file: string) => Promise<T>,
 ): Promise<T> {
-  if (bucketPlace(file) === undefined) return work(file)
+  if (parseS3Location(file) === undefined) return work(file)
   const handle = await files.open(file, 'read')
   return work(file).finally(() => handle.close())
 }
 
 /** With the flags in which the member differs from what a server is by default. */
-function startLine(restore: RestoreOptions, dataDir: string): string {
+function formatStartCommand(restore: RestoreOptions, dataDir: string): string {
   const { name, walDir, initialAdvertisePeerUrls: urls } = restore
-  const hasOwnUrls = urls !== restoreDefaults.initialAdvertisePeerUrls
-  return printedCommand([
+  const hasCustomUrls = urls !== restoreDefaults.initialAdvertisePeerUrls
+  return formatSuggestedCommand([
     'server',
     ...(name === restoreDefaults.name ? [] : ['--name', name]),
-    ...['--data-dir', dataDir],
+    '--data-dir',
+    dataDir,
     ...(walDir ? ['--wal-dir', walDir] : []),
-    ...(hasOwnUrls ? ['--initial-advertise-peer-urls', urls, '--listen-peer-urls', urls] : []),
+    ...(hasCustomUrls ? ['--initial-advertise-peer-urls', urls, '--listen-peer-urls', urls] : []),
   ])
 }

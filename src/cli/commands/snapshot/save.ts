@@ -4,7 +4,7 @@
 // checked and a person is kept informed.
 import path from 'node:path'
 import { ConnectionError } from '../../../connection/errors.js'
-import type { SourceWord } from '../../../data/keyspace/source-word.js'
+import type { SourceSpec } from '../../../data/keyspace/source-spec.js'
 import {
   type SaveProgress,
   type SnapshotTarget,
@@ -16,53 +16,56 @@ import {
   CommandError,
   defineCommand,
   UsageError,
-} from '../../framework/context.js'
+} from '../../framework/command.js'
 import { isFatal } from '../../framework/endpoints.js'
 import { withSpinner } from '../../framework/progress-line.js'
-import { sourceWord } from '../../framework/sources.js'
-import { objectNamed, uploaded, uploadedFile } from './upload.js'
+import { parseSourceFlag } from '../../framework/sources.js'
+import { parseObjectLocation, uploadViaTempFile, withUpload } from './upload.js'
 
 export interface SaveOptions {
   file: string
   /** Instead of a server. */
-  from?: SourceWord | undefined
+  from?: SourceSpec | undefined
 }
 
 export const saveCommand = defineCommand({
-  words: (command) =>
+  declareArgs: (command) =>
     command
       .argument('<filename>')
       .option(
         '--from <source>',
         'of a backup (FOLDER@14:05), a stopped member, a file',
-        sourceWord,
+        parseSourceFlag,
       ),
-  options: ({ from }: { from: SourceWord | undefined }, args) => saveOptions(args, from),
+  options: ({ from }: { from: SourceSpec | undefined }, args) => saveOptions(args, from),
   async run(ctx, { file, from }) {
-    if (objectNamed(file) === undefined) await checkPlace(ctx, file)
+    if (parseObjectLocation(file) === undefined) await checkTargetPath(ctx, file)
     if (from !== undefined) {
-      const { saveFile } = await import('../../../data/keyspace/saved-file.js')
-      const place = objectNamed(file)
-      const make = (target: string): Promise<number> => saveFile(target, from, ctx)
-      const revision = await (place === undefined ? make(file) : uploadedFile(ctx, place, make))
+      const { saveSourceAsSnapshot } = await import('../../../data/keyspace/save-source.js')
+      const s3Location = parseObjectLocation(file)
+      const writeSnapshot = (target: string): Promise<number> =>
+        saveSourceAsSnapshot(target, from, ctx)
+      const revision = await (s3Location === undefined
+        ? writeSnapshot(file)
+        : uploadViaTempFile(ctx, s3Location, writeSnapshot))
       return ctx.write(`Snapshot saved at ${file}\nRevision ${revision}\n`)
     }
     const { endpoints } = ctx.globals
     if (endpoints.length !== 1) {
-      const found = `not multiple [${endpoints.join(' ')}]`
-      throw failure(`snapshot must be requested to one selected node, ${found}`)
+      const detail = `not multiple [${endpoints.join(' ')}]`
+      throw saveError(`snapshot must be requested to one selected node, ${detail}`)
     }
     // Ctrl-C ends the stream, and with it what there is of the file.
     ctx.catchInterrupts()
-    const saved = await save(ctx, file).catch(async (error: Error) => {
+    const result = await save(ctx, file).catch(async (error: Error) => {
       await ctx.write('') // Fails where standard output has, which ends the command like Ctrl-C.
-      if (ctx.signal.aborted) throw failure('interrupted, nothing was saved', error)
+      if (ctx.signal.aborted) throw saveError('interrupted, nothing was saved', error)
       // Bad TLS files, formats and domains are words that make no sense, here as everywhere.
-      const isRefused = error instanceof ConnectionError && error.exitCode === 2
-      if (isFatal(error) && !isRefused) throw error
-      throw failure(streamMessage(error), error)
+      const isConnectionFailure = error instanceof ConnectionError && error.exitCode === 2
+      if (isFatal(error) && !isConnectionFailure) throw error
+      throw saveError(streamErrorMessage(error), error)
     })
-    const version = saved.version === '' ? '' : `Server version ${saved.version}\n`
+    const version = result.version === '' ? '' : `Server version ${result.version}\n`
     const text = `Snapshot saved at ${file}\n${version}`
     if (file === standardOutput) ctx.warn(text)
     else await ctx.write(text)
@@ -70,58 +73,58 @@ export const saveCommand = defineCommand({
 })
 
 /** Before all of the data has come for nothing. */
-async function checkPlace({ files }: CommandContext, file: string): Promise<void> {
-  const there = await files.stat(file).catch(() => undefined)
-  if (there === undefined || there.isFile) return
-  if (there.isDirectory) {
+async function checkTargetPath({ files }: CommandContext, file: string): Promise<void> {
+  const stats = await files.stat(file).catch(() => undefined)
+  if (stats === undefined || stats.isFile) return
+  if (stats.isDirectory) {
     // etcdctl's words, for scripts.
     const reason = `rename ${file}.part ${file}: file exists`
-    const error = failure(`could not rename ${file}.part to ${file} (${reason})`)
+    const error = saveError(`could not rename ${file}.part to ${file} (${reason})`)
     const name = path.join(file, 'snapshot.db')
     throw Object.assign(error, { hint: `${file} is a folder; name the file in it: ${name}` })
   }
-  const advice = `to write into it: snapshot save - > ${file}`
-  throw failure(`${file} is no file, and one would take its place; ${advice}`)
+  const hint = `to write into it: snapshot save - > ${file}`
+  throw saveError(`${file} is no file, and one would take its place; ${hint}`)
 }
 
 /** Writes to standard output instead of a file of this name. */
 const standardOutput = '-'
 
-export function saveOptions(args: readonly string[], from?: SourceWord): SaveOptions {
+export function saveOptions(args: readonly string[], from?: SourceSpec): SaveOptions {
   const [file, ...rest] = args
   if (file === undefined || rest.length > 0) {
     throw new UsageError('snapshot save expects one argument <filename>')
   }
-  objectNamed(file)
+  parseObjectLocation(file)
   if (from === undefined) return { file }
   if (file !== standardOutput) return { file, from }
   throw new UsageError('--from needs the name of a file to write')
 }
 
 /** Go's client does not look for etcd's own texts in what ends this stream, and says all of it. */
-function streamMessage(error: Error): string {
+function streamErrorMessage(error: Error): string {
   const { cause } = error
   return error instanceof EtcdError && cause instanceof Error ? cause.message : error.message
 }
 
 /** Whatever goes wrong has the same exit code. */
-const failure = (message: string, cause?: unknown): CommandError =>
+const saveError = (message: string, cause?: unknown): CommandError =>
   new CommandError(message, { exitCode: 5, cause })
 
 async function save(ctx: CommandContext, file: string) {
-  const { commandTimeoutMs, commandTimeoutGiven } = ctx.globals
-  const timeout = commandTimeoutGiven ? { deadlineMs: commandTimeoutMs } : {}
+  const { commandTimeoutMs, isCommandTimeoutSet } = ctx.globals
+  const timeout = isCommandTimeoutSet ? { deadlineMs: commandTimeoutMs } : {}
   const connection = await ctx.connect()
-  const place = objectNamed(file)
-  const isFile = place === undefined && file !== standardOutput
+  const s3Location = parseObjectLocation(file)
+  const isFile = s3Location === undefined && file !== standardOutput
   // A file takes a copy of each piece; others keep it for a while.
-  const pieces = connection.snapshot({ signal: ctx.signal, ...timeout, isLent: isFile })
-  return withSpinner(ctx, 'Saving a snapshot', (show) => {
+  const chunks = connection.snapshot({ signal: ctx.signal, ...timeout, isLent: isFile })
+  return withSpinner(ctx, 'Saving a snapshot', (showProgress) => {
     const progress = ({ receivedBytes, remainingBytes }: SaveProgress): void =>
-      show({ doneBytes: receivedBytes, totalBytes: receivedBytes + remainingBytes })
-    const saveAt = (target: string | SnapshotTarget) =>
-      saveSnapshot(pieces, target, { files: ctx.files, progress })
-    if (place !== undefined) return uploaded(ctx, place, saveAt)
-    return saveAt(isFile ? file : { write: ctx.write })
+      showProgress({ doneBytes: receivedBytes, totalBytes: receivedBytes + remainingBytes })
+    const saveTo = (target: string | SnapshotTarget) =>
+      saveSnapshot(chunks, target, { files: ctx.files, progress })
+    if (s3Location !== undefined) return withUpload(ctx, s3Location, saveTo)
+    return saveTo(isFile ? file : { write: ctx.write })
   })
 }

@@ -2,28 +2,28 @@
 // has arrived and was found right, and not before; until then an older one of that name stays.
 import { tmpdir } from 'node:os'
 import path from 'node:path'
-import { type BucketPlace, bucketPlace } from '../../../data/s3/place.js'
+import { parseS3Location, type S3Location } from '../../../data/s3/location.js'
 import type { SnapshotTarget } from '../../../data/snapshot/save.js'
-import { type CommandContext, CommandError, UsageError } from '../../framework/context.js'
+import { type CommandContext, CommandError, UsageError } from '../../framework/command.js'
 
 /** Throws UsageError for what can name no object. */
-export function objectNamed(file: string): BucketPlace | undefined {
-  const place = bucketPlace(file)
-  if (place === undefined || (place.name !== '' && !file.endsWith('/'))) return place
+export function parseObjectLocation(file: string): S3Location | undefined {
+  const location = parseS3Location(file)
+  if (location === undefined || (location.name !== '' && !file.endsWith('/'))) return location
   throw new UsageError(`${file} needs a name for the snapshot: s3://BUCKET/NAME`)
 }
 
-export async function uploaded<T>(
+export async function withUpload<T>(
   ctx: CommandContext,
-  place: BucketPlace,
+  location: S3Location,
   work: (target: SnapshotTarget) => Promise<T>,
 ): Promise<T> {
-  const bucket = await ctx.bucket(place.bucket, place.endpoint)
-  const { name } = place
+  const bucket = await ctx.bucket(location.bucket, location.endpoint)
+  const { name } = location
   // The object would hide the backup. Whoever may only write cannot look.
-  const others = await bucket.list(`${name}/`).catch(unlessDenied)
-  if (others.length > 0) {
-    const problem = `${bucket.name}/${name} is a folder, with ${others[0]?.name} in it`
+  const children = await bucket.list(`${name}/`).catch(ignoreAccessDenied)
+  if (children.length > 0) {
+    const problem = `${bucket.name}/${name} is a folder, with ${children[0]?.name} in it`
     throw new CommandError(`${problem}: choose another name`, { exitCode: 1 })
   }
   const upload = bucket.upload(name)
@@ -33,41 +33,41 @@ export async function uploaded<T>(
     return result
   } catch (error) {
     // What was wrong first counts.
-    await upload.abandon().catch(() => undefined)
+    await upload.abort().catch(() => undefined)
     throw error
   }
 }
 
-function unlessDenied(error: { code?: string }): [] {
+function ignoreAccessDenied(error: { code?: string }): [] {
   if (error.code === 'AccessDenied') return []
   throw error
 }
 
-const pieceSize = 8 * 1024 * 1024
+const chunkSizeBytes = 8 * 1024 * 1024
 
 /** For what has to be a file first. `make` writes it. */
-export async function uploadedFile<T>(
+export async function uploadViaTempFile<T>(
   ctx: CommandContext,
-  place: BucketPlace,
-  make: (file: string) => Promise<T>,
+  location: S3Location,
+  writeFile: (file: string) => Promise<T>,
 ): Promise<T> {
   const { files, random } = ctx
   const file = path.join(tmpdir(), `tsctl-snapshot-${random.bytes(8).toString('hex')}`)
   try {
-    const made = await make(file)
+    const result = await writeFile(file)
     const handle = await files.open(file, 'read')
     try {
-      await uploaded(ctx, place, async ({ write }) => {
-        const piece = Buffer.allocUnsafe(pieceSize)
-        for (let at = 0, size = 1; size > 0; at += size) {
-          size = await handle.read(piece, at)
-          await write(piece.subarray(0, size))
+      await withUpload(ctx, location, async ({ write }) => {
+        const chunk = Buffer.allocUnsafe(chunkSizeBytes)
+        for (let offset = 0, bytesRead = 1; bytesRead > 0; offset += bytesRead) {
+          bytesRead = await handle.read(chunk, offset)
+          await write(chunk.subarray(0, bytesRead))
         }
       })
     } finally {
       await handle.close()
     }
-    return made
+    return result
   } finally {
     await files.remove(file)
   }

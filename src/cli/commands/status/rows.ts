@@ -1,11 +1,15 @@
 // rows.ts: what `status` says about each member: the columns of every format.
 
-import { isUnnamed, type MemberView } from '../../../connection/diagnosis/cluster-view.js'
-import { alarmsOf, isLeader, troubleOf } from '../../../connection/diagnosis/majority.js'
-import { durationText } from '../../../protocol/etcd/duration.js'
+import {
+  alarmsOf,
+  isLeader,
+  reportedProblem,
+} from '../../../connection/diagnosis/cluster-health.js'
+import { hasNoId, type MemberView } from '../../../connection/diagnosis/cluster-view.js'
+import { formatGoDuration } from '../../../protocol/etcd/duration.js'
 import type { Column } from '../../output/column.js'
 import { hexId, humanSize } from '../../output/numbers.js'
-import { integer } from '../../output/value.js'
+import { parseInteger } from '../../output/value.js'
 
 export interface StatusRow extends MemberView {
   /** Entries of the log that the member has yet to apply; undefined when it gave no answer. */
@@ -13,84 +17,90 @@ export interface StatusRow extends MemberView {
   alarms: readonly string[]
 }
 
-export function rowsOf(reports: readonly MemberView[]): readonly StatusRow[] {
-  const indexOf = ({ answer }: MemberView): number => Number(answer?.status.raftIndex ?? 0)
+export function buildStatusRows(reports: readonly MemberView[]): readonly StatusRow[] {
+  const raftIndexOf = ({ result }: MemberView): number => Number(result?.status.raftIndex ?? 0)
   const leader = reports.find(isLeader)
-  const newest = leader === undefined ? Math.max(...reports.map(indexOf)) : indexOf(leader)
-  const ordered = reports.toSorted((one, other) => (nameOf(one) < nameOf(other) ? -1 : 1))
-  return ordered.map((report) => {
-    const applied = report.answer?.status.raftAppliedIndex
+  const latestIndex =
+    leader === undefined ? Math.max(...reports.map(raftIndexOf)) : raftIndexOf(leader)
+  const sortedReports = reports.toSorted((a, b) => (nameOf(a) < nameOf(b) ? -1 : 1))
+  return sortedReports.map((report) => {
+    const appliedIndex = report.result?.status.raftAppliedIndex
     // The answers are not of the same moment: a follower may have been asked a little later.
-    const raftLag = applied === undefined ? undefined : Math.max(0, newest - Number(applied))
+    const raftLag =
+      appliedIndex === undefined ? undefined : Math.max(0, latestIndex - Number(appliedIndex))
     return { ...report, raftLag, alarms: alarmsOf(report.member, reports) }
   })
 }
 
 function roleOf(row: StatusRow): string | undefined {
   if (row.member.isLearner) return 'learner'
-  if (row.answer === undefined) return undefined
+  if (row.result === undefined) return undefined
   // Behind a proxy it is not told whose answer it is.
-  if (isUnnamed(row.member) && row.answer.status.leader !== '0') return undefined
+  if (hasNoId(row.member) && row.result.status.leader !== '0') return undefined
   return isLeader(row) ? 'leader' : 'follower'
 }
 
 function healthOf(row: StatusRow): string {
-  if (row.answer === undefined) return 'no answer'
-  const trouble = troubleOf(row)
-  return trouble === undefined ? 'healthy' : troubles[trouble]
+  if (row.result === undefined) return 'no answer'
+  const trouble = reportedProblem(row)
+  return trouble === undefined ? 'healthy' : healthLabels[trouble]
 }
 
-const troubles = { noLeader: 'no leader', diskFull: 'disk full', memoryFull: 'memory full' }
+const healthLabels = { noLeader: 'no leader', diskFull: 'disk full', memoryFull: 'memory full' }
 
-function size(name: string, title: string, field: 'dbSize' | 'dbSizeInUse'): Column<StatusRow> {
+function sizeColumn(
+  name: string,
+  title: string,
+  field: 'dbSize' | 'dbSizeInUse',
+): Column<StatusRow> {
   return {
     name,
     title,
-    value: ({ answer }) => answer && integer(answer.status[field]),
-    cell: ({ answer }) => answer && humanSize(answer.status[field]),
+    value: ({ result }) => result && parseInteger(result.status[field]),
+    cell: ({ result }) => result && humanSize(result.status[field]),
   }
 }
 
 /** Servers tell their quota from 3.6 on, and then always. */
-const quotaOf = ({ answer }: StatusRow): string | undefined =>
-  answer?.status.dbSizeQuota === '0' ? undefined : answer?.status.dbSizeQuota
+const quotaOf = ({ result }: StatusRow): string | undefined =>
+  result?.status.dbSizeQuota === '0' ? undefined : result?.status.dbSizeQuota
 
 /** A member that has never started has no name yet. */
 const nameOf = ({ member: { name, ID } }: MemberView): string => name || hexId(ID)
 
 export const statusColumns: readonly Column<StatusRow>[] = [
-  { name: 'name', isLeft: true, value: nameOf },
-  { name: 'id', isLeft: true, value: ({ member }) => hexId(member.ID) },
-  { name: 'role', isLeft: true, value: roleOf },
-  { name: 'health', isLeft: true, value: healthOf },
-  { name: 'version', value: ({ answer }) => answer?.status.version },
-  size('dbSize', 'DB SIZE', 'dbSize'),
-  size('dbSizeInUse', 'IN USE', 'dbSizeInUse'),
+  { name: 'name', isLeftAligned: true, value: nameOf },
+  { name: 'id', isLeftAligned: true, value: ({ member }) => hexId(member.ID) },
+  { name: 'role', isLeftAligned: true, value: roleOf },
+  { name: 'health', isLeftAligned: true, value: healthOf },
+  { name: 'version', value: ({ result }) => result?.status.version },
+  sizeColumn('dbSize', 'DB SIZE', 'dbSize'),
+  sizeColumn('dbSizeInUse', 'IN USE', 'dbSizeInUse'),
   {
     name: 'quota',
     value: (row) => {
       const quota = quotaOf(row)
-      return quota && integer(quota)
+      return quota && parseInteger(quota)
     },
     cell: (row) => {
       const quota = quotaOf(row)
       if (quota !== undefined) return humanSize(quota)
-      return row.answer && (isUnnamed(row.member) ? undefined : 'needs 3.6')
+      return row.result && (hasNoId(row.member) ? undefined : 'needs 3.6')
     },
   },
   { name: 'raftLag', value: ({ raftLag }) => raftLag },
   {
     name: 'roundTripMs',
     title: 'ROUND TRIP',
-    value: ({ answer }) => answer?.roundTripMs,
-    cell: ({ answer }) =>
-      answer && durationText(BigInt(Math.round(answer.roundTripMs * 1e3)) * 1000n),
+    value: ({ result }) => result?.roundTripMs,
+    cell: ({ result }) =>
+      result && formatGoDuration(BigInt(Math.round(result.roundTripMs * 1e3)) * 1000n),
   },
   {
     name: 'alarms',
-    isLeft: true,
+    isLeftAligned: true,
     isOptional: true,
     value: ({ alarms }) => (alarms.length === 0 ? undefined : alarms),
   },
-  { name: 'problem', isLeft: true, isOptional: true, value: ({ problem }) => problem },
+  { name: 'problem', isLeftAligned: true, isOptional: true, value: ({ problem }) => problem },
 ]

@@ -6,65 +6,84 @@
 // are Go's quoted strings, numbers too; a lease is hexadecimal, as everywhere on the command line.
 // What stands behind the value counts for nothing.
 import type { Compare, DeepPartial } from '../../../protocol/etcd/gen/rpc.js'
-import { bytes, CommandError, goQuote, hexProblem, hexValue } from '../../framework/context.js'
-import { SyntaxProblem, unquoted } from '../../framework/typed-lines.js'
-import { decimal, ValueError } from '../../framework/values.js'
+import {
+  argToBytes,
+  CommandError,
+  goQuote,
+  hexParseError,
+  parseHex,
+} from '../../framework/command.js'
+import { parseDecimalInt64, ValueError } from '../../framework/flag-values.js'
+import { SyntaxProblem, unquoteGoString } from '../../framework/input-lines.js'
 
 /** Throws a CommandError of exit code 3, with etcdctl's words. */
 export function parseCompare(line: string): DeepPartial<Compare> {
-  const paren = line.indexOf('(')
-  if (paren < 0) throw malformed(line)
-  const target = line.slice(0, paren)
-  const { key, operator, value } = scanned(line.slice(paren + 1))
+  const parenIndex = line.indexOf('(')
+  if (parenIndex < 0) throw malformedError(line)
+  const target = line.slice(0, parenIndex)
+  const { key, operator, value } = scanComparison(line.slice(parenIndex + 1))
   if (key === undefined || operator === undefined || value === undefined) {
-    const got = `${target}(${goQuote(key ?? '')}) ${operator ?? ''} "${value ?? ''}"`
-    throw malformed(`${line}; got ${got}`)
+    const parsedForm = `${target}(${goQuote(key ?? '')}) ${operator ?? ''} "${value ?? ''}"`
+    throw malformedError(`${line}; got ${parsedForm}`)
   }
-  const read = targets.get(target)
-  if (read === undefined) throw malformed(`${line} (unknown target ${target})`)
-  const against = compared(line, value, read)
-  const result = results.get(operator)
-  if (result === undefined) throw malformed(`${line} (unknown operator ${operator})`)
-  return { key: bytes(key), result, ...against }
+  const parseValue = parsersByTarget.get(target)
+  if (parseValue === undefined) throw malformedError(`${line} (unknown target ${target})`)
+  const targetFields = parseTargetValue(line, value, parseValue)
+  const result = resultsByOperator.get(operator)
+  if (result === undefined) throw malformedError(`${line} (unknown operator ${operator})`)
+  return { key: argToBytes(key), result, ...targetFields }
 }
 
-const malformed = (what: string): CommandError =>
-  new CommandError(`malformed comparison: ${what}`, { exitCode: 3 })
+const malformedError = (detail: string): CommandError =>
+  new CommandError(`malformed comparison: ${detail}`, { exitCode: 3 })
 
-const results: ReadonlyMap<string, Compare['result']> = new Map([
+const resultsByOperator: ReadonlyMap<string, Compare['result']> = new Map([
   ['=', 0],
   ['>', 1],
   ['<', 2],
   ['!=', 3],
 ] as const)
 
-type Read = (value: string) => DeepPartial<Compare>
+type TargetParser = (value: string) => DeepPartial<Compare>
 
-const version: Read = (value) => ({ target: 0, version: String(decimal(value)) })
-const create: Read = (value) => ({ target: 1, create_revision: String(decimal(value)) })
-const mod: Read = (value) => ({ target: 2, mod_revision: String(decimal(value)) })
-const content: Read = (value) => ({ target: 3, value: bytes(value) })
-const lease: Read = (value) => {
-  const problem = hexProblem(value, 'signed')
+const parseVersion: TargetParser = (value) => ({
+  target: 0,
+  version: String(parseDecimalInt64(value)),
+})
+const parseCreateRevision: TargetParser = (value) => ({
+  target: 1,
+  create_revision: String(parseDecimalInt64(value)),
+})
+const parseModRevision: TargetParser = (value) => ({
+  target: 2,
+  mod_revision: String(parseDecimalInt64(value)),
+})
+const parseValueBytes: TargetParser = (value) => ({ target: 3, value: argToBytes(value) })
+const parseLease: TargetParser = (value) => {
+  const problem = hexParseError(value, 'signed')
   if (problem !== undefined) throw new ValueError(problem)
-  return { target: 4, lease: String(hexValue(value)) }
+  return { target: 4, lease: String(parseHex(value)) }
 }
 
-const targets: ReadonlyMap<string, Read> = new Map([
-  ['ver', version],
-  ['version', version],
-  ['c', create],
-  ['create', create],
-  ['m', mod],
-  ['mod', mod],
-  ['val', content],
-  ['value', content],
-  ['lease', lease],
+const parsersByTarget: ReadonlyMap<string, TargetParser> = new Map([
+  ['ver', parseVersion],
+  ['version', parseVersion],
+  ['c', parseCreateRevision],
+  ['create', parseCreateRevision],
+  ['m', parseModRevision],
+  ['mod', parseModRevision],
+  ['val', parseValueBytes],
+  ['value', parseValueBytes],
+  ['lease', parseLease],
 ])
 
-function compared(line: string, value: string, read: Read): DeepPartial<Compare> {
+function parseTargetValue(
+  line: string,
+  value: string,
+  parseValue: TargetParser,
+): DeepPartial<Compare> {
   try {
-    return read(value)
+    return parseValue(value)
   } catch (error) {
     if (!(error instanceof ValueError)) throw error
     const problem = `invalid txn compare request: ${line}`
@@ -73,30 +92,33 @@ function compared(line: string, value: string, read: Read): DeepPartial<Compare>
 }
 
 /** Go's white space, as part of a pattern; that of trim() is not quite the same. */
-export const blank =
+export const goWhitespaceClass =
   '[\\t\\n\\v\\f\\r \\u0085\\u00a0\\u1680\\u2000-\\u200a\\u2028\\u2029\\u202f\\u205f\\u3000]'
-const literal = '"(?:[^"\\\\]|\\\\.)*"|`[^`]*`'
-const keyForm = new RegExp(`^${blank}*(${literal})`, 'su')
-const operatorForm = new RegExp(`^\\)${blank}+((?:(?!${blank}).)+)`, 'su')
-const valueForm = new RegExp(`^${blank}+(${literal})`, 'su')
+const stringLiteralPattern = '"(?:[^"\\\\]|\\\\.)*"|`[^`]*`'
+const keyPattern = new RegExp(`^${goWhitespaceClass}*(${stringLiteralPattern})`, 'su')
+const operatorPattern = new RegExp(
+  `^\\)${goWhitespaceClass}+((?:(?!${goWhitespaceClass}).)+)`,
+  'su',
+)
+const valuePattern = new RegExp(`^${goWhitespaceClass}+(${stringLiteralPattern})`, 'su')
 
 /** The parts as far as the text has the form; where it ends to, the rest is undefined. */
-function scanned(text: string) {
-  const [keyPart = '', keyLiteral] = keyForm.exec(text) ?? []
-  const key = literalText(keyLiteral)
+function scanComparison(text: string) {
+  const [keyPart = '', keyLiteral] = keyPattern.exec(text) ?? []
+  const key = tryUnquote(keyLiteral)
   if (key === undefined) return {}
   const afterKey = text.slice(keyPart.length)
-  const [operatorPart = '', operator] = operatorForm.exec(afterKey) ?? []
+  const [operatorPart = '', operator] = operatorPattern.exec(afterKey) ?? []
   if (operator === undefined) return { key }
-  const [, valueLiteral] = valueForm.exec(afterKey.slice(operatorPart.length)) ?? []
-  const value = literalText(valueLiteral)
+  const [, valueLiteral] = valuePattern.exec(afterKey.slice(operatorPart.length)) ?? []
+  const value = tryUnquote(valueLiteral)
   return value === undefined ? { key, operator } : { key, operator, value }
 }
 
-function literalText(quoted: string | undefined): string | undefined {
+function tryUnquote(quoted: string | undefined): string | undefined {
   if (quoted === undefined) return undefined
   try {
-    return unquoted(quoted)
+    return unquoteGoString(quoted)
   } catch (error) {
     if (error instanceof SyntaxProblem) return undefined
     throw error

@@ -12,39 +12,39 @@ import { timingSafeEqual } from 'node:crypto'
 import { setMaxListeners } from 'node:events'
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import { type CommandContext, CommandError } from '../../framework/context.js'
-import type { Desk } from '../../ui/model/desk.js'
-import type { Desks } from '../../ui/model/desks.js'
+import { type CommandContext, CommandError } from '../../framework/command.js'
 import { ScreenError } from '../../ui/model/screen-error.js'
-import type { Page } from '../../ui/web/assets.js'
+import type { SessionPool } from '../../ui/model/session-pool.js'
+import type { SourceSession } from '../../ui/model/source-session.js'
+import type { WebAssets } from '../../ui/web/assets.js'
 
-export interface Served {
+export interface WebUiServer {
   /** With the token, for the browser. */
-  readonly address: string
+  readonly url: string
   close(): Promise<void>
 }
 
-export interface Serving {
-  readonly desks: Pick<Desks, 'at'>
-  readonly page: Page
+export interface WebUiOptions {
+  readonly sessions: Pick<SessionPool, 'get'>
+  readonly page: WebAssets
   /** 0: a free one. */
   readonly port: number
 }
 
 /** A value of 1.5 MiB, which is what etcd takes, in JSON that escapes a good part of it. */
-const questionBytesMax = 8 * 1024 * 1024
+const requestBytesMax = 8 * 1024 * 1024
 /** Of all open pages together: each listens to one, and searches with another. */
-const underWayMax = { ask: 64, stream: 32 } as const
+const inFlightMax = { ask: 64, stream: 32 } as const
 /** Between lines of a stream, so that whoever is gone is noticed. */
-const silenceMs = 15_000
+const heartbeatIntervalMs = 15_000
 
 /** Everything comes from here, and nothing of it is markup that users have written. */
-const policy =
+const contentSecurityPolicy =
   "default-src 'none'; script-src 'self'; style-src 'self'; img-src data:; connect-src 'self'; " +
   "base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
 
 const headers = {
-  'content-security-policy': policy,
+  'content-security-policy': contentSecurityPolicy,
   'x-content-type-options': 'nosniff',
   'referrer-policy': 'no-referrer',
   'cross-origin-resource-policy': 'same-origin',
@@ -62,54 +62,54 @@ class Refusal extends Error {
   }
 }
 
-interface Asked {
-  readonly desk: Desk
+interface MethodCall {
+  readonly session: SourceSession
   readonly name: string
   readonly request: IncomingMessage
   readonly response: ServerResponse
 }
 
-export async function servePage(
+export async function serveWebUi(
   { random, clock }: Pick<CommandContext, 'random' | 'clock'>,
-  { desks, page, port }: Serving,
-): Promise<Served> {
+  { sessions, page, port }: WebUiOptions,
+): Promise<WebUiServer> {
   const token = random.bytes(18).toString('base64url')
-  const ended = new AbortController()
+  const shutdown = new AbortController()
   // Every stream listens.
-  setMaxListeners(0, ended.signal)
-  const underWay = { ask: 0, stream: 0 }
+  setMaxListeners(0, shutdown.signal)
+  const inFlight = { ask: 0, stream: 0 }
 
   async function handle(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const { pathname, searchParams } = new URL(request.url ?? '/', 'http://localhost')
-    refuseStrangers(request)
+    checkHostAndOrigin(request)
     if (request.method === 'GET') return sendPage(response, page, pathname)
     const [, kind, name = ''] = /^\/(ask|stream)\/(\w+)$/.exec(pathname) ?? []
     if (kind !== 'ask' && kind !== 'stream') throw new Refusal(404, 'there is no such page')
     if (request.method !== 'POST') throw new Refusal(405, 'questions are asked with POST')
-    refuseWithoutToken(request, token)
-    if (underWay[kind] >= underWayMax[kind]) {
+    checkToken(request, token)
+    if (inFlight[kind] >= inFlightMax[kind]) {
       throw new Refusal(503, 'too many open pages: close some of them')
     }
-    underWay[kind]++
+    inFlight[kind]++
     try {
-      const desk = await desks.at(searchParams.get('of') ?? undefined)
-      const asked = { desk, name, request, response }
-      if (kind === 'ask') await answer(asked)
-      else await stream(asked, { clock, ended: ended.signal })
+      const session = await sessions.get(searchParams.get('of') ?? undefined)
+      const call = { session, name, request, response }
+      if (kind === 'ask') await handleCall(call)
+      else await handleStream(call, { clock, ended: shutdown.signal })
     } finally {
-      underWay[kind]--
+      inFlight[kind]--
     }
   }
 
   const server = createServer((request, response) => {
     handle(request, response).catch((error) => sendError(request, response, error))
   })
-  await listening(server, port)
-  const { port: chosen } = server.address() as AddressInfo
+  await listen(server, port)
+  const { port: boundPort } = server.address() as AddressInfo
   return {
-    address: `http://127.0.0.1:${chosen}/#token=${token}`,
+    url: `http://127.0.0.1:${boundPort}/#token=${token}`,
     async close() {
-      ended.abort()
+      shutdown.abort()
       server.closeAllConnections()
       await new Promise((resolve) => server.close(resolve))
     },
@@ -123,77 +123,80 @@ function sendError(request: IncomingMessage, response: ServerResponse, error: un
     response.destroy()
     return
   }
-  const status = error instanceof Refusal ? error.status : statusOf(error)
+  const status = error instanceof Refusal ? error.status : httpStatusOf(error)
   const type = { 'content-type': 'application/json', connection: 'close' }
-  response.writeHead(status, { ...headers, ...type }).end(errorText(error))
+  response.writeHead(status, { ...headers, ...type }).end(errorJson(error))
 }
 
 /** A question that cannot be answered as things stand is no fault of the tool. */
-function statusOf(error: unknown): number {
+function httpStatusOf(error: unknown): number {
   if (!(error instanceof ScreenError)) return 500
   // With this one the page asks again.
-  return error.isPassing ? 502 : 409
+  return error.isTransient ? 502 : 409
 }
 
-const errorText = (error: unknown, status?: number): string =>
+const errorJson = (error: unknown, status?: number): string =>
   JSON.stringify({ error: error instanceof Error ? error.message : String(error), status })
 
-async function answer({ desk, name, request, response }: Asked): Promise<void> {
-  const ask = named<(asked: never, signal: AbortSignal) => Promise<unknown>>(desk.answers, name)
-  const asked = (await question(request)) as never
-  const gone = new AbortController()
-  response.on('close', () => gone.abort())
-  const text = JSON.stringify((await ask(asked, gone.signal)) ?? null)
+async function handleCall({ session, name, request, response }: MethodCall): Promise<void> {
+  const method = findMethod<(params: never, signal: AbortSignal) => Promise<unknown>>(
+    session.methods,
+    name,
+  )
+  const params = (await readJsonBody(request)) as never
+  const disconnect = new AbortController()
+  response.on('close', () => disconnect.abort())
+  const text = JSON.stringify((await method(params, disconnect.signal)) ?? null)
   response.writeHead(200, { ...headers, 'content-type': 'application/json' }).end(text)
 }
 
-type Streaming = (asked: never, signal: AbortSignal) => AsyncIterable<unknown>
+type StreamingMethod = (params: never, signal: AbortSignal) => AsyncIterable<unknown>
 
-async function stream(
-  { desk, name, request, response }: Asked,
-  { clock, ended }: { clock: CommandContext['clock']; ended: AbortSignal },
+async function handleStream(
+  { session, name, request, response }: MethodCall,
+  { clock, ended: shutdown }: { clock: CommandContext['clock']; ended: AbortSignal },
 ): Promise<void> {
-  const ask = named<Streaming>(desk.streams, name)
-  const asked = await question(request)
-  const gone = new AbortController()
-  const leave = (): void => gone.abort()
-  response.on('close', leave)
-  ended.addEventListener('abort', leave)
+  const method = findMethod<StreamingMethod>(session.streams, name)
+  const params = await readJsonBody(request)
+  const disconnect = new AbortController()
+  const abortStream = (): void => disconnect.abort()
+  response.on('close', abortStream)
+  shutdown.addEventListener('abort', abortStream)
   response.writeHead(200, { ...headers, 'content-type': 'application/x-ndjson' })
   response.flushHeaders()
-  const beat = clock.every(silenceMs, () => response.write('\n'))
+  const heartbeat = clock.every(heartbeatIntervalMs, () => response.write('\n'))
   try {
-    for await (const one of ask(asked as never, gone.signal)) {
-      if (!response.write(`${JSON.stringify(one)}\n`)) await drained(response)
-      if (gone.signal.aborted) break
+    for await (const result of method(params as never, disconnect.signal)) {
+      if (!response.write(`${JSON.stringify(result)}\n`)) await waitForDrain(response)
+      if (disconnect.signal.aborted) break
     }
   } catch (error) {
-    response.write(`${errorText(error, statusOf(error))}\n`)
+    response.write(`${errorJson(error, httpStatusOf(error))}\n`)
   } finally {
-    beat.cancel()
-    ended.removeEventListener('abort', leave)
+    heartbeat.cancel()
+    shutdown.removeEventListener('abort', abortStream)
     response.end()
   }
 }
 
-const drained = (response: ServerResponse): Promise<void> =>
+const waitForDrain = (response: ServerResponse): Promise<void> =>
   new Promise((resolve) => {
     response.once('drain', resolve)
     response.once('close', resolve)
   })
 
 /** What a question needs is checked by whoever answers it. */
-function named<T>(all: object, name: string): T {
-  const found: unknown = Object.hasOwn(all, name) ? Reflect.get(all, name) : undefined
-  if (found === undefined) throw new Refusal(404, `there is no question ${name}`)
-  return found as T
+function findMethod<T>(methods: object, name: string): T {
+  const method: unknown = Object.hasOwn(methods, name) ? Reflect.get(methods, name) : undefined
+  if (method === undefined) throw new Refusal(404, `there is no question ${name}`)
+  return method as T
 }
 
-function listening(server: Server, port: number): Promise<void> {
+function listen(server: Server, port: number): Promise<void> {
   return new Promise((resolve, reject) => {
     server.once('error', (error: NodeJS.ErrnoException) => {
-      const isTaken = error.code === 'EADDRINUSE'
-      const problem = isTaken ? `port ${port} is taken: choose another --port` : error.message
+      const isPortInUse = error.code === 'EADDRINUSE'
+      const problem = isPortInUse ? `port ${port} is taken: choose another --port` : error.message
       reject(new CommandError(problem, { exitCode: 1, cause: error }))
     })
     server.listen(port, '127.0.0.1', resolve)
@@ -201,23 +204,23 @@ function listening(server: Server, port: number): Promise<void> {
 }
 
 /** Any port of this machine: `ssh -L` may have given it another one. */
-const ownHost = /^(127\.0\.0\.1|localhost|\[::1\])(:\d{1,5})?$/
+const loopbackHostPattern = /^(127\.0\.0\.1|localhost|\[::1\])(:\d{1,5})?$/
 
-function refuseStrangers({ headers: { host = '', origin } }: IncomingMessage): void {
-  if (!ownHost.test(host)) throw new Refusal(403, 'this page is only for this machine')
+function checkHostAndOrigin({ headers: { host = '', origin } }: IncomingMessage): void {
+  if (!loopbackHostPattern.test(host)) throw new Refusal(403, 'this page is only for this machine')
   if (origin === undefined) return
-  const [, from = ''] = /^http:\/\/(.*)$/.exec(origin) ?? []
-  if (!ownHost.test(from)) throw new Refusal(403, 'another site may not ask this')
+  const [, originHost = ''] = /^http:\/\/(.*)$/.exec(origin) ?? []
+  if (!loopbackHostPattern.test(originHost)) throw new Refusal(403, 'another site may not ask this')
 }
 
-function refuseWithoutToken({ headers: sent }: IncomingMessage, token: string): void {
-  const given = Buffer.from(String(sent['x-tsctl-token'] ?? ''))
-  const wanted = Buffer.from(token)
-  if (given.length === wanted.length && timingSafeEqual(given, wanted)) return
+function checkToken({ headers: requestHeaders }: IncomingMessage, token: string): void {
+  const actual = Buffer.from(String(requestHeaders['x-tsctl-token'] ?? ''))
+  const expected = Buffer.from(token)
+  if (actual.length === expected.length && timingSafeEqual(actual, expected)) return
   throw new Refusal(401, 'open the address that `tsctl ui` has printed')
 }
 
-function sendPage(response: ServerResponse, page: Page, pathname: string): void {
+function sendPage(response: ServerResponse, page: WebAssets, pathname: string): void {
   const files: Readonly<Record<string, readonly [type: string, text: string]>> = {
     '/': ['text/html', page.html],
     '/page.js': ['text/javascript', page.script],
@@ -228,17 +231,17 @@ function sendPage(response: ServerResponse, page: Page, pathname: string): void 
   response.writeHead(200, { ...headers, ...type }).end(file[1])
 }
 
-async function question(request: IncomingMessage): Promise<unknown> {
-  const pieces: Buffer[] = []
-  let size = 0
-  for await (const piece of request) {
-    size += piece.length
-    if (size > questionBytesMax) throw new Refusal(413, 'this is more than a key may hold')
-    pieces.push(piece)
+async function readJsonBody(request: IncomingMessage): Promise<unknown> {
+  const chunks: Buffer[] = []
+  let sizeBytes = 0
+  for await (const chunk of request) {
+    sizeBytes += chunk.length
+    if (sizeBytes > requestBytesMax) throw new Refusal(413, 'this is more than a key may hold')
+    chunks.push(chunk)
   }
   try {
-    const asked: unknown = JSON.parse(Buffer.concat(pieces).toString() || '{}')
-    if (typeof asked === 'object' && asked !== null) return asked
+    const params: unknown = JSON.parse(Buffer.concat(chunks).toString() || '{}')
+    if (typeof params === 'object' && params !== null) return params
   } catch {
     // Said below.
   }

@@ -3,27 +3,30 @@
 // it once more through this member, as anybody does, which all of them hear of.
 
 import { setPassword } from '../../../data/snapshot/set-password.js'
-import type { CommandContext } from '../../framework/context.js'
-import { printedCommand } from '../../framework/printed-command.js'
-import { atStoppedMember } from '../defrag/offline.js'
+import type { CommandContext } from '../../framework/command.js'
+import { formatSuggestedCommand } from '../../framework/suggested-command.js'
+import { withStoppedMember } from '../defrag/offline.js'
 
-export interface OfflinePasswd {
+export interface OfflinePasswordChange {
   user: string
   password: string
   dataDir: string
   walDir: string | undefined
 }
 
-export async function changeOffline(ctx: CommandContext, change: OfflinePasswd): Promise<void> {
+export async function changePasswordOffline(
+  ctx: CommandContext,
+  change: OfflinePasswordChange,
+): Promise<void> {
   const { user, dataDir } = change
-  const { memberCount, own } = await atStoppedMember(ctx, { dataDir }, (parts) =>
-    setPassword(dataDir, change, { ...parts, random: ctx.random }),
+  const { memberCount, localMember } = await withStoppedMember(ctx, { dataDir }, (deps) =>
+    setPassword(dataDir, change, { ...deps, random: ctx.random }),
   )
   await ctx.write('Password updated\n')
   if (memberCount < 2) return ctx.write(`Start the member: ${user} can log in.\n`)
-  const [endpoint] = own?.clientUrls ?? []
-  const place = endpoint === undefined ? undefined : { endpoints: [endpoint] }
-  const command = printedCommand(['--user', user, 'user', 'passwd', user], ctx, place)
+  const [endpoint] = localMember?.clientUrls ?? []
+  const target = endpoint === undefined ? undefined : { endpoints: [endpoint] }
+  const command = formatSuggestedCommand(['--user', user, 'user', 'passwd', user], ctx, target)
   await ctx.write(
     `Only this one of ${memberCount} members knows the new password. Start it, and change ` +
       `the password again through it, which changes it on all members:\n  ${command}\n`,

@@ -3,9 +3,9 @@
 // etcdctl, except with -w jsonl: then its standard input is the event, as the line that is printed.
 import { type Event, Event_EventType } from '../../../protocol/etcd/gen/kv.js'
 import { WatchResponse } from '../../../protocol/etcd/gen/rpc.js'
-import { quoted, quotedList } from '../../../protocol/etcd/quote.js'
-import { failureText, startChild } from '../../framework/child.js'
-import { type CommandContext, CommandError } from '../../framework/context.js'
+import { quoteGoString, quoteGoStringList } from '../../../protocol/etcd/quote.js'
+import { describeChildFailure, startChild } from '../../framework/child-process.js'
+import { type CommandContext, CommandError } from '../../framework/command.js'
 
 /** Throws a CommandError, its text already said, when the command fails. */
 export async function runForEvents(
@@ -13,21 +13,21 @@ export async function runForEvents(
   command: readonly string[],
   { header, events }: WatchResponse,
 ): Promise<void> {
-  const lineOf = ctx.globals.writeOut === 'jsonl' ? await eventLines() : undefined
+  const formatEvent = ctx.globals.writeOut === 'jsonl' ? await loadEventFormatter() : undefined
   for (const event of events) {
     const env = { ...ctx.env, ...eventVariables(header?.revision ?? '0', event) }
-    const stdin = lineOf === undefined ? 'ignore' : { text: lineOf(event) }
-    const failure = failureText(await startChild(command, env, { stdin }).ending)
+    const stdin = formatEvent === undefined ? 'ignore' : { text: formatEvent(event) }
+    const failure = describeChildFailure(await startChild(command, env, { stdin }).exited)
     if (failure === undefined) continue
-    ctx.warn(`command ${quotedList(command)} error (${failure})\n`)
+    ctx.warn(`command ${quoteGoStringList(command)} error (${failure})\n`)
     throw new CommandError('', { exitCode: 1 })
   }
 }
 
-async function eventLines(): Promise<(event: Event) => Uint8Array> {
-  const { formatFor } = await import('../../output/format.js')
+async function loadEventFormatter(): Promise<(event: Event) => Uint8Array> {
+  const { loadFormat } = await import('../../output/format.js')
   const settings = { hex: false, tableStyle: 'ascii', columns: [], isTerminal: false } as const
-  const format = await formatFor('jsonl', { ...settings, color: false })
+  const format = await loadFormat('jsonl', { ...settings, color: false })
   return (event) => {
     const response = WatchResponse.fromPartial({ events: [event] })
     const withPrevious = event.prev_kv !== undefined
@@ -40,7 +40,7 @@ function eventVariables(revision: string, { type, kv }: Event): Record<string, s
   return {
     ETCD_WATCH_REVISION: revision,
     ETCD_WATCH_EVENT_TYPE: type === Event_EventType.DELETE ? '"DELETE"' : '"PUT"',
-    ETCD_WATCH_KEY: quoted(kv?.key ?? ''),
-    ETCD_WATCH_VALUE: quoted(kv?.value ?? ''),
+    ETCD_WATCH_KEY: quoteGoString(kv?.key ?? ''),
+    ETCD_WATCH_VALUE: quoteGoString(kv?.value ?? ''),
   }
 }

@@ -3,31 +3,31 @@
 // has no proper end: etcdctl takes it for an error, and so do scripts that were written for it.
 
 import type { Watch } from '../../../connection/connect.js'
-import { type CommandContext, CommandError, UsageError } from '../../framework/context.js'
+import { type CommandContext, CommandError, UsageError } from '../../framework/command.js'
+import { readLines, SyntaxProblem, tokenize } from '../../framework/input-lines.js'
 import {
-  declaredFlags,
+  collectFlags,
+  defaultFlagValues,
   type Flag,
-  initialValues,
   ParseError,
-  parse,
+  parseCommandLine,
 } from '../../framework/parse.js'
-import { lines, SyntaxProblem, tokens } from '../../framework/typed-lines.js'
 import {
+  declareWatchFlags,
   followWatch,
-  RangeProblem,
   type WatchEnvironment,
   type WatchFlags,
   type WatchOptions,
+  WatchRangeError,
   watchOptions,
-  watchWords,
-} from './one-watch.js'
+} from './single-watch.js'
 
 export async function runInteractiveWatch(ctx: CommandContext, environment: WatchEnvironment) {
   const connection = await ctx.connect()
-  const ended = new AbortController()
-  const signal = AbortSignal.any([ctx.signal, ended.signal])
+  const sessionEnd = new AbortController()
+  const signal = AbortSignal.any([ctx.signal, sessionEnd.signal])
   const watches = new Set<Watch>()
-  const followed: Promise<void>[] = []
+  const watchTasks: Promise<void>[] = []
   // A command that fails for an event ends the session, whatever else is going on.
   let fail: (reason: unknown) => void = () => {}
   const failed = new Promise<never>((_resolve, reject) => {
@@ -36,81 +36,92 @@ export async function runInteractiveWatch(ctx: CommandContext, environment: Watc
   failed.catch(() => {})
 
   /** Resolves when the server has answered: until then a line `progress` would have no meaning. */
-  const start = ({ create, command }: WatchOptions): Promise<void> => {
+  const startWatch = ({ create, command }: WatchOptions): Promise<void> => {
     const watch = connection.watch(create, { signal })
     watches.add(watch)
     return new Promise((resolve) => {
-      const following = followWatch(ctx, watch, { command, onAnswer: () => resolve() })
+      const task = followWatch(ctx, watch, { command, onResponse: () => resolve() })
         .then(() => undefined, fail)
         .finally(() => {
           watches.delete(watch)
           resolve()
         })
-      followed.push(following)
+      watchTasks.push(task)
     })
   }
 
-  const flags = declaredFlags(watchWords)
-  const defaults: unknown = initialValues(flags)
+  const flags = collectFlags(declareWatchFlags)
+  const defaults: unknown = defaultFlagValues(flags)
   try {
-    for await (const line of untilFailure(lines(ctx.stdin), failed)) {
-      const request = read(line, { flags, defaults: defaults as WatchFlags, environment })
+    for await (const line of untilFailure(readLines(ctx.stdin), failed)) {
+      const request = parseRequestLine(line, {
+        flags,
+        defaults: defaults as WatchFlags,
+        environment,
+      })
       if (request.kind === 'problem') ctx.warn(`${request.text}\n`)
       else if (request.kind === 'progress') {
         for (const watch of watches) await watch.requestProgress()
-      } else await Promise.race([start(request.watch), failed])
+      } else await Promise.race([startWatch(request.watch), failed])
     }
     if (ctx.signal.aborted) return
     throw new CommandError('error reading watch request line: EOF', { exitCode: 3 })
   } finally {
-    ended.abort()
-    await Promise.all(followed)
+    sessionEnd.abort()
+    await Promise.all(watchTasks)
   }
 }
 
-type Request =
+type InteractiveRequest =
   | { kind: 'watch'; watch: WatchOptions }
   | { kind: 'progress' }
   /** The session goes on. */
   | { kind: 'problem'; text: string }
 
-interface Reading {
+interface ParseOptions {
   flags: readonly Flag[]
   defaults: WatchFlags
   environment: WatchEnvironment
 }
 
-function read(line: string, { flags, defaults, environment }: Reading): Request {
-  const [word, ...rest] = words(line)
-  if (word === undefined) {
+function parseRequestLine(
+  line: string,
+  { flags, defaults, environment }: ParseOptions,
+): InteractiveRequest {
+  const [commandName, ...rest] = tokenizeLine(line)
+  if (commandName === undefined) {
     return { kind: 'problem', text: `Invalid command: ${line} (watch and progress supported)` }
   }
-  const invalid = (why: string): Request => ({
+  const invalid = (reason: string): InteractiveRequest => ({
     kind: 'problem',
-    text: `Invalid command ${line} (${why})`,
+    text: `Invalid command ${line} (${reason})`,
   })
-  if (word === 'progress') return { kind: 'progress' }
-  if (word !== 'watch') return invalid('only support watch')
+  if (commandName === 'progress') return { kind: 'progress' }
+  if (commandName !== 'watch') return invalid('only support watch')
   if (rest.length === 0 && environment.key === '') {
     return invalid('command type or key is not provided')
   }
   try {
-    const { values, positionals, beforeSeparator } = parse(rest, flags)
+    const { values, positionals, positionalsBeforeSeparator } = parseCommandLine(rest, flags)
     // The parser fills the options that watchWords declares, each by its declared type.
-    const given = { ...defaults, ...(values as Partial<WatchFlags>) }
-    const watch = watchOptions(given, { args: positionals, beforeSeparator }, environment)
+    const mergedFlags = { ...defaults, ...(values as Partial<WatchFlags>) }
+    const watch = watchOptions(
+      mergedFlags,
+      { args: positionals, beforeSeparator: positionalsBeforeSeparator },
+      environment,
+    )
     return { kind: 'watch', watch }
   } catch (error) {
-    if (error instanceof RangeProblem) return invalid(error.message)
+    if (error instanceof WatchRangeError) return invalid(error.message)
     // Without the usage text that a bad flag has on the command line.
     if (error instanceof ParseError) throw new UsageError(error.message)
     throw error
   }
 }
 
-function words(line: string): string[] {
+function tokenizeLine(line: string): string[] {
   try {
-    return tokens(line)
+    return tokenize(line)
   } catch (error) {
     if (!(error instanceof SyntaxProblem)) throw error
     throw new CommandError(error.message, { exitCode: 3, cause: error })

@@ -5,33 +5,40 @@
 //     --context prod, TSCTL_CONTEXT=prod   that one
 //     ETCDCTL_ENDPOINTS=a:1                none
 //     nothing of these                     the one that `context use` chose; none for `etcdctl`
-import type { Environment } from '../context.js'
+import type { Environment } from '../command.js'
 import type { ClusterContext } from '../global-flags.js'
-import type { Parsed } from '../parse.js'
+import type { ParsedArgs } from '../parse.js'
 import type { ProgramName } from '../program.js'
-import { contextsFile, hasContexts, namesCluster } from './location.js'
+import { envSelectsCluster, hasContextsFile, locateContextsFile } from './location.js'
 
 /** Throws what was wrong with the contexts, once somebody wants to know. */
-export type CurrentContext = () => ClusterContext | undefined
+export type ContextGetter = () => ClusterContext | undefined
 
-const none: CurrentContext = () => undefined
+const noContext: ContextGetter = () => undefined
 
-export interface Asked {
-  readonly parsed: Pick<Parsed, 'given' | 'values'>
+export interface ContextSelectionInput {
+  readonly parsed: Pick<ParsedArgs, 'explicitFlags' | 'values'>
   readonly env: Environment
   readonly program: ProgramName
 }
 
-export async function currentContext({ parsed, env, program }: Asked): Promise<CurrentContext> {
-  const { given, values } = parsed
-  if (program === 'etcdutl' || given.has('endpoints') || given.has('discovery-srv')) return none
-  const name = given.has('context') ? String(values.context) : env.TSCTL_CONTEXT || undefined
-  if (name === undefined && (program === 'etcdctl' || namesCluster(env))) return none
-  if (name === undefined && !hasContexts(env)) return none
+export async function loadCurrentContext({
+  parsed,
+  env,
+  program,
+}: ContextSelectionInput): Promise<ContextGetter> {
+  const { explicitFlags, values } = parsed
+  if (program === 'etcdutl' || explicitFlags.has('endpoints') || explicitFlags.has('discovery-srv'))
+    return noContext
+  const name = explicitFlags.has('context')
+    ? String(values.context)
+    : env.TSCTL_CONTEXT || undefined
+  if (name === undefined && (program === 'etcdctl' || envSelectsCluster(env))) return noContext
+  if (name === undefined && !hasContextsFile(env)) return noContext
   try {
-    const { contextOf } = await import('./file.js')
-    const found = await contextOf(contextsFile(env), name)
-    return () => found
+    const { loadContext } = await import('./file.js')
+    const context = await loadContext(locateContextsFile(env), name)
+    return () => context
   } catch (error) {
     // Commands that ask for no connection are none the worse for it.
     return () => {

@@ -10,7 +10,7 @@ import {
   visit,
   type YAMLMap,
 } from 'yaml'
-import { UsageError } from '../context.js'
+import { UsageError } from '../command.js'
 
 export interface ContextsDocument {
   readonly file: string
@@ -21,7 +21,7 @@ export interface ContextsDocument {
   lineOf(keys: readonly string[]): number
 }
 
-const reasons: Readonly<Record<string, string>> = {
+const yamlErrorMessages: Readonly<Record<string, string>> = {
   BAD_ALIAS: 'an alias (*) without its anchor (&); put quotes around a text that begins with *',
   BAD_INDENT: 'the indentation does not match the lines above',
   BAD_SCALAR_START: 'a text that begins with this character needs quotes',
@@ -33,35 +33,35 @@ const reasons: Readonly<Record<string, string>> = {
   TAG_RESOLVE_FAILED: 'put quotes around a text that begins with !',
 }
 
-export const mistake = (file: string, line: number, what: string): UsageError =>
-  new UsageError(`${file}:${line}: ${what}`, 1)
+export const configError = (file: string, line: number, message: string): UsageError =>
+  new UsageError(`${file}:${line}: ${message}`, 1)
 
 /** @throws UsageError with the line of the first mistake */
-export function parsedDocument(text: string, file: string): ContextsDocument {
-  const lines = new LineCounter()
+export function parseContextsDocument(text: string, file: string): ContextsDocument {
+  const lineCounter = new LineCounter()
   const options = { schema: 'failsafe', merge: true, logLevel: 'silent' } as const
-  const yaml = parseDocument(text, { ...options, lineCounter: lines })
-  const lineAt = (offset: number): number => lines.linePos(offset).line
-  const [problem] = [...yaml.errors, ...yaml.warnings]
-  if (problem !== undefined) {
-    const what = reasons[problem.code] ?? 'this is not YAML'
-    throw mistake(file, lineAt(problem.pos[0]), what)
+  const yaml = parseDocument(text, { ...options, lineCounter })
+  const lineAt = (offset: number): number => lineCounter.linePos(offset).line
+  const [firstError] = [...yaml.errors, ...yaml.warnings]
+  if (firstError !== undefined) {
+    const message = yamlErrorMessages[firstError.code] ?? 'this is not YAML'
+    throw configError(file, lineAt(firstError.pos[0]), message)
   }
   const lineOf = (keys: readonly string[]): number => {
     let node: unknown = yaml.contents
     let offset = 0
     for (const key of keys) {
-      const pair = isMap(node) ? pairOf(node, key) : undefined
-      if (pair === undefined) break
-      if (isScalar(pair.key)) offset = pair.key.range?.[0] ?? offset
-      node = pair.value
+      const entry = isMap(node) ? findMapEntry(node, key) : undefined
+      if (entry === undefined) break
+      if (isScalar(entry.key)) offset = entry.key.range?.[0] ?? offset
+      node = entry.value
     }
     return lineAt(offset)
   }
-  return { file, yaml, content: contentOf(yaml, lineAt, file), lineOf }
+  return { file, yaml, content: resolveContent(yaml, lineAt, file), lineOf }
 }
 
-function contentOf(
+function resolveContent(
   yaml: Document,
   lineOfOffset: (offset: number) => number,
   file: string,
@@ -69,7 +69,11 @@ function contentOf(
   visit(yaml, {
     Alias(_key, alias) {
       if (alias.resolve(yaml) !== undefined) return
-      throw mistake(file, lineOfOffset(alias.range?.[0] ?? 0), reasons.BAD_ALIAS ?? '')
+      throw configError(
+        file,
+        lineOfOffset(alias.range?.[0] ?? 0),
+        yamlErrorMessages.BAD_ALIAS ?? '',
+      )
     },
   })
   try {
@@ -80,5 +84,5 @@ function contentOf(
   }
 }
 
-export const pairOf = (map: YAMLMap, key: string) =>
-  map.items.find((pair) => isScalar(pair.key) && pair.key.value === key)
+export const findMapEntry = (map: YAMLMap, key: string) =>
+  map.items.find((entry) => isScalar(entry.key) && entry.key.value === key)

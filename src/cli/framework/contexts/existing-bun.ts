@@ -5,4 +5,4 @@ declare const Bun: {
   file(path: string): { readonly size: number }
 }
 
-export const isThere = (path: string): boolean => Bun.file(path).size > 0
+export const fileExists = (path: string): boolean => Bun.file(path).size > 0

@@ -1,2 +1,4 @@
 // existing.ts: whether there is a file. An empty one may count as none.
-export { existsSync as isThere } from 'node:fs'
+import { existsSync } from 'node:fs'
+
+export const fileExists = (path: string): boolean => existsSync(path)

@@ -1,5 +1,5 @@
 // cluster.ts: the manual of the commands about members, endpoints and their upkeep.
-export const cluster = `# status
+export const clusterPages = `# status
 Prints the state of the whole cluster, whichever member --endpoints names: the leader, how large
 each database is and how much of it is in use, how many log entries a member has yet to apply, how
 long it takes to answer, and alarms. Members are asked at the same time, so one that is down delays

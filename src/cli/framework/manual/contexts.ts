@@ -1,5 +1,5 @@
 // contexts.ts: the manual of clusters by name.
-export const contexts = `# context
+export const contextPages = `# context
 A context is a cluster with a name: its endpoints, certificates and user, and what commands must not
 do to it. \`--context NAME\` or TSCTL_CONTEXT names one for a command, \`context use\` chooses one
 for all further ones. \`--endpoints\`, and ETCDCTL_ENDPOINTS where no context is named, switch it

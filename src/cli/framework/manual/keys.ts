@@ -1,5 +1,5 @@
 // keys.ts: the manual of the commands that read, write and watch keys, and of leases.
-export const keys = `# get
+export const keyPages = `# get
 Prints keys and their values: one key, the keys from KEY up to RANGE_END (which is not included), or
 with --prefix all keys that begin with KEY.
 

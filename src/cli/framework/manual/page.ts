@@ -13,39 +13,45 @@
 // The examples go from the simplest to the most useful, and run in this order against one empty
 // server. Any line may go on in the next.
 
-export interface Page {
-  readonly about: string
+export interface ManualPage {
+  readonly description: string
   readonly examples?: readonly Example[]
-  readonly scripts?: readonly string[]
+  readonly scriptNotes?: readonly string[]
 }
 
 export interface Example {
-  readonly what: string
-  readonly before: string[]
-  readonly run: string[]
-  onlyShown?: string
+  readonly title: string
+  readonly setup: string[]
+  readonly commands: string[]
+  skipReason?: string
 }
 
 /** By the words of the command. */
-export function pagesIn(text: string): Readonly<Record<string, Page>> {
+export function parsePages(text: string): Readonly<Record<string, ManualPage>> {
   const parts = text.split(/^# (.+)\n/m).slice(1)
-  const names = parts.filter((_, at) => at % 2 === 0)
-  return Object.fromEntries(names.map((name, at) => [name, pageIn(parts[2 * at + 1] ?? '')]))
+  const names = parts.filter((_, index) => index % 2 === 0)
+  return Object.fromEntries(
+    names.map((name, index) => [name, parsePage(parts[2 * index + 1] ?? '')]),
+  )
 }
 
-function pageIn(text: string): Page {
-  const about: string[] = []
+function parsePage(text: string): ManualPage {
+  const description: string[] = []
   const examples: Example[] = []
-  const scripts: string[] = []
+  const scriptNotes: string[] = []
   for (const line of text.replace(/(?<=.)\n(?=.)(?![-<$!*]( |$))/gm, ' ').split('\n')) {
-    const [, mark, rest = ''] = /^([-<$!*])(?: (.*))?$/.exec(line) ?? []
+    const [, marker, rest = ''] = /^([-<$!*])(?: (.*))?$/.exec(line) ?? []
     const example = examples.at(-1)
-    if (mark === undefined) about.push(line)
-    else if (mark === '*') scripts.push(rest)
-    else if (mark === '-') examples.push({ what: rest, before: [], run: [] })
-    else if (mark === '<') example?.before.push(rest)
-    else if (mark === '$') example?.run.push(rest)
-    else if (example !== undefined) example.onlyShown = rest
+    if (marker === undefined) description.push(line)
+    else if (marker === '*') scriptNotes.push(rest)
+    else if (marker === '-') examples.push({ title: rest, setup: [], commands: [] })
+    else if (marker === '<') example?.setup.push(rest)
+    else if (marker === '$') example?.commands.push(rest)
+    else if (example !== undefined) example.skipReason = rest
   }
-  return { about: about.join('\n').trim(), examples, ...(scripts.length > 0 && { scripts }) }
+  return {
+    description: description.join('\n').trim(),
+    examples,
+    ...(scriptNotes.length > 0 && { scriptNotes }),
+  }
 }

@@ -1,14 +1,23 @@
 // pages.ts: all pages of the manual by the words of their command. Loaded for help alone.
-import { browsing } from './browsing.js'
-import { cluster } from './cluster.js'
-import { contexts } from './contexts.js'
-import { keys } from './keys.js'
-import { moving } from './moving.js'
-import { pagesIn } from './page.js'
-import { snapshots } from './snapshots.js'
-import { tools } from './tools.js'
-import { users } from './users.js'
+import { browsingPages } from './browsing.js'
+import { bulkPages } from './bulk.js'
+import { clusterPages } from './cluster.js'
+import { contextPages } from './contexts.js'
+import { keyPages } from './keys.js'
+import { parsePages } from './page.js'
+import { snapshotPages } from './snapshots.js'
+import { toolPages } from './tools.js'
+import { userPages } from './users.js'
 
-export const pages = pagesIn(
-  [keys, moving, browsing, cluster, snapshots, users, contexts, tools].join('\n'),
+export const pages = parsePages(
+  [
+    keyPages,
+    bulkPages,
+    browsingPages,
+    clusterPages,
+    snapshotPages,
+    userPages,
+    contextPages,
+    toolPages,
+  ].join('\n'),
 )

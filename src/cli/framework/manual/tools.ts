@@ -1,5 +1,5 @@
 // tools.ts: the manual of what helps around a cluster, and of the server in this package.
-export const tools = `# version
+export const toolPages = `# version
 Prints the version of etcdctl that tsctl is compatible with, and that of the API.
 - both
 $ tsctl version

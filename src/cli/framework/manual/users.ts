@@ -1,5 +1,5 @@
 // users.ts: the manual of authentication: users, roles and what they may do.
-export const users = `# auth
+export const userPages = `# auth
 Without authentication every client may do everything. To turn it on, add the user \`root\`, then
 run \`auth enable\`. From then on every command needs --user or a client certificate.
 

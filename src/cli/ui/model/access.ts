@@ -4,21 +4,24 @@ import type { CallOptions } from '../../../connection/calls.js'
 import type { Connection } from '../../../connection/connect.js'
 import { type Permission, Permission_Type } from '../../../protocol/etcd/gen/auth.js'
 import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
-import { argument } from '../../framework/argument.js'
-import { isOpenEnd, isPrefix, permissionsOf } from '../../output/answer-parts.js'
+import { bytesToArg } from '../../framework/argument.js'
 import { hexId } from '../../output/numbers.js'
-import type { Access, Grant, Lease } from './protocol.js'
+import { isOpenEnd, isPrefixPermission, rolePermissions } from '../../output/response-text.js'
+import type { AccessOverview, Grant, LeaseSummary } from './protocol.js'
 
 /** Each user, role and lease is a call of its own. */
-const callsMax = 500
-const leaseKeysMax = 20
+const maxItems = 500
+const maxKeysPerLease = 20
 
-export async function accessOf(connection: Connection, call: CallOptions): Promise<Access> {
-  const [rights, leases] = await Promise.all([
-    rightsOf(connection, call),
-    leasesOf(connection, call),
+export async function loadAccessOverview(
+  connection: Connection,
+  callOptions: CallOptions,
+): Promise<AccessOverview> {
+  const [authOverview, leases] = await Promise.all([
+    loadAuthOverview(connection, callOptions),
+    loadLeases(connection, callOptions),
   ])
-  return { ...rights, ...leases, isCut: rights.isCut || leases.isCut }
+  return { ...authOverview, ...leases, isTruncated: authOverview.isTruncated || leases.isTruncated }
 }
 
 /** It may do everything, and a user can have it although it is in no list of roles. */
@@ -27,73 +30,84 @@ const rootRole = {
   grants: [{ canRead: true, canWrite: true, range: '', key: '', end: '\0' }],
 }
 
-type Rights = Omit<Access, 'leases'>
+type AuthOverview = Omit<AccessOverview, 'leases'>
 
-async function rightsOf({ auth }: Connection, call: CallOptions): Promise<Rights> {
-  const nothing = { users: [], roles: [], isCut: false }
+async function loadAuthOverview(
+  { auth }: Connection,
+  callOptions: CallOptions,
+): Promise<AuthOverview> {
+  const emptyOverview = { users: [], roles: [], isTruncated: false }
   try {
     // etcd 3.4 cannot tell whether authentication is on.
-    const status = await auth.authStatus(call).catch((error) => {
+    const status = await auth.authStatus(callOptions).catch((error) => {
       if (error instanceof EtcdError && error.code === 'permissionDenied') throw error
       return undefined
     })
-    const [{ users }, { roles }] = await Promise.all([auth.userList(call), auth.roleList(call)])
-    const shown = users.slice(0, callsMax)
-    const rolesOfUsers = await Promise.all(shown.map((name) => auth.userGet({ name }, call)))
+    const [{ users }, { roles }] = await Promise.all([
+      auth.userList(callOptions),
+      auth.roleList(callOptions),
+    ])
+    const listedUsers = users.slice(0, maxItems)
+    const rolesOfUsers = await Promise.all(
+      listedUsers.map((name) => auth.userGet({ name }, callOptions)),
+    )
     const grants = await Promise.all(
-      roles.slice(0, callsMax).map(async (role) => {
-        return permissionsOf(role, await auth.roleGet({ role }, call)).map(grantOf)
+      roles.slice(0, maxItems).map(async (role) => {
+        return rolePermissions(role, await auth.roleGet({ role }, callOptions)).map(toGrant)
       }),
     )
-    const named = grants.map((all, at) => ({ name: roles[at] ?? '', grants: all }))
-    const isHidden =
-      !roles.includes('root') && rolesOfUsers.some((one) => one.roles.includes('root'))
+    const listedRoles = grants.map((roleGrants, index) => ({
+      name: roles[index] ?? '',
+      grants: roleGrants,
+    }))
+    const isRootUnlisted =
+      !roles.includes('root') && rolesOfUsers.some((user) => user.roles.includes('root'))
     return {
       isEnabled: status?.enabled,
       problem: undefined,
-      users: shown.map((name, at) => ({ name, roles: rolesOfUsers[at]?.roles ?? [] })),
-      roles: isHidden ? [...named, rootRole] : named,
-      isCut: users.length > callsMax || roles.length > callsMax,
+      users: listedUsers.map((name, index) => ({ name, roles: rolesOfUsers[index]?.roles ?? [] })),
+      roles: isRootUnlisted ? [...listedRoles, rootRole] : listedRoles,
+      isTruncated: users.length > maxItems || roles.length > maxItems,
     }
   } catch (error) {
-    const isRefused = error instanceof EtcdError && error.code === 'permissionDenied'
-    const text = error instanceof Error ? error.message : String(error)
-    const problem = isRefused ? 'Only the role root may see what users may do' : text
-    return { ...nothing, isEnabled: undefined, problem }
+    const isDenied = error instanceof EtcdError && error.code === 'permissionDenied'
+    const message = error instanceof Error ? error.message : String(error)
+    const problem = isDenied ? 'Only the role root may see what users may do' : message
+    return { ...emptyOverview, isEnabled: undefined, problem }
   }
 }
 
-function grantOf(permission: Permission): Grant {
+function toGrant(permission: Permission): Grant {
   const { key, range_end: end, permType } = permission
-  const isAll = isOpenEnd(end) && (key.length === 0 || isOpenEnd(key))
-  const [from, to] = [argument(key), argument(end)]
-  const open = isOpenEnd(end) ? `${from} and later` : `${from} to ${to}`
-  const range = end.length === 0 || isPrefix(permission) ? from : open
+  const coversAllKeys = isOpenEnd(end) && (key.length === 0 || isOpenEnd(key))
+  const [from, to] = [bytesToArg(key), bytesToArg(end)]
+  const intervalText = isOpenEnd(end) ? `${from} and later` : `${from} to ${to}`
+  const range = end.length === 0 || isPrefixPermission(permission) ? from : intervalText
   return {
     canRead: permType !== Permission_Type.WRITE,
     canWrite: permType !== Permission_Type.READ,
-    range: isAll ? '' : range,
+    range: coversAllKeys ? '' : range,
     key: from,
     end: to,
   }
 }
 
-async function leasesOf({ lease }: Connection, call: CallOptions) {
-  const { leases } = await lease.leaseLeases(call).catch(() => ({ leases: [] }))
-  const found = await Promise.all(
-    leases.slice(0, callsMax).map(async ({ ID }): Promise<Lease | undefined> => {
-      const { TTL, grantedTTL, keys } = await lease.leaseTimeToLive({ ID, keys: true }, call)
+async function loadLeases({ lease }: Connection, callOptions: CallOptions) {
+  const { leases } = await lease.leaseLeases(callOptions).catch(() => ({ leases: [] }))
+  const summaries = await Promise.all(
+    leases.slice(0, maxItems).map(async ({ ID }): Promise<LeaseSummary | undefined> => {
+      const { TTL, grantedTTL, keys } = await lease.leaseTimeToLive({ ID, keys: true }, callOptions)
       if (Number(TTL) <= 0) return undefined
       return {
         id: hexId(ID),
         secondsLeft: Number(TTL),
         secondsGranted: Number(grantedTTL),
-        keys: keys.slice(0, leaseKeysMax).map(argument),
-        isCut: keys.length > leaseKeysMax,
+        keys: keys.slice(0, maxKeysPerLease).map(bytesToArg),
+        isTruncated: keys.length > maxKeysPerLease,
       }
     }),
   )
-  const alive = found.filter((one) => one !== undefined)
-  alive.sort((one, other) => one.secondsLeft - other.secondsLeft)
-  return { leases: alive, isCut: leases.length > callsMax }
+  const activeLeases = summaries.filter((summary) => summary !== undefined)
+  activeLeases.sort((summary, other) => summary.secondsLeft - other.secondsLeft)
+  return { leases: activeLeases, isTruncated: leases.length > maxItems }
 }

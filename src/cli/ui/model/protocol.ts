@@ -3,75 +3,81 @@
 //
 // Keys travel as text. A byte that is no part of valid UTF-8 is the lone surrogate U+DC00 + byte,
 // as in the words of a command line, so that every key comes back as it was.
-import type { Reading, Span } from './readings.js'
+import type { Interval, RevisionObservation } from './revision-times.js'
 
 /** The newest state, or a moment: what stands behind `@` in a source, as `1800`. */
 export type Moment = string | undefined
 
-export interface Questions {
+export interface Methods {
   /** What this screen is about; with its first rows, if they are wanted. */
-  start: { ask: { hasRows?: boolean }; answer: Start }
+  start: { params: { includeRows?: boolean }; result: SessionInfo }
   /** What else it can be about. */
-  sources: { ask: object; answer: Sources }
+  sources: { params: object; result: SourceList }
   /** Every moment that can be gone to. */
-  timeline: { ask: object; answer: Timeline }
+  timeline: { params: object; result: Timeline }
   /** The revision that there was at a time, and when it came. */
-  moment: { ask: { at: string }; answer: { revision: number; time: Span | undefined } }
+  moment: { params: { at: string }; result: { revision: number; time: Interval | undefined } }
   /** The names one level below a prefix that have keys below them. */
-  levels: { ask: { prefix: string; at: Moment }; answer: { names: string[]; isCut: boolean } }
+  levels: {
+    params: { prefix: string; at: Moment }
+    result: { names: string[]; isTruncated: boolean }
+  }
   /** Everything on a level, in order; or its last names before one, '' for the very last. */
-  names: { ask: NamesAsked & { isShort?: true; before?: string }; answer: Names }
+  names: { params: EntriesParams & { isShort?: true; before?: string }; result: EntryPage }
   /** How many keys there are below each prefix. */
-  counts: { ask: { prefixes: string[]; at: Moment }; answer: { counts: number[] } }
+  counts: { params: { prefixes: string[]; at: Moment }; result: { counts: number[] } }
   /** Keys below a prefix, with the beginnings of their values. */
-  rows: { ask: RowsAsked; answer: Rows }
+  rows: { params: RowsParams; result: RowPage }
   /** These keys, with the beginnings of their values; null: not there. */
-  previews: { ask: { keys: string[]; at: Moment }; answer: { rows: (Row | null)[] } }
+  previews: { params: { keys: string[]; at: Moment }; result: { rows: (Row | null)[] } }
   /** What was changed last below a prefix. */
-  recent: { ask: { prefix: string }; answer: Recent }
+  recent: { params: { prefix: string }; result: RecentChanges }
   /** What has changed since a moment below each prefix. */
-  marks: { ask: { prefixes: string[]; at: string }; answer: { marks: Marks[] } }
+  marks: { params: { prefixes: string[]; at: string }; result: { marks: ChangeCounts[] } }
   /** One key, whole; undefined: it is not there. */
-  value: { ask: { key: string; at: Moment; isUncovered?: boolean }; answer: Value | undefined }
-  history: { ask: { key: string }; answer: History }
+  value: {
+    params: { key: string; at: Moment; isRevealed?: boolean }
+    result: ValueDetails | undefined
+  }
+  history: { params: { key: string }; result: KeyHistory }
   /** What two moments make of a value. */
-  difference: { ask: { key: string; from: string; to: Moment }; answer: Difference }
+  difference: { params: { key: string; from: string; to: Moment }; result: ValueComparison }
   /** What the names on a level take. */
-  space: { ask: { prefix: string; at: Moment }; answer: Space }
+  space: { params: { prefix: string; at: Moment }; result: SpaceUsage }
   /** The database file of a member; undefined: the source is no cluster. */
-  file: { ask: object; answer: DatabaseFile | undefined }
+  file: { params: object; result: DatabaseFile | undefined }
   /** Reads what `copy` of the database file offers: from then on `space` tells of old revisions. */
-  oldRevisions: { ask: object; answer: { revision: number } }
-  cluster: { ask: object; answer: Cluster }
-  findings: { ask: object; answer: { findings: Finding[] } }
-  access: { ask: object; answer: Access }
+  oldRevisions: { params: object; result: { revision: number } }
+  cluster: { params: object; result: ClusterHealth }
+  findings: { params: object; result: { findings: Finding[] } }
+  access: { params: object; result: AccessOverview }
   /** Prepares changes and shows them. Nothing is written yet. */
-  plan: { ask: Intent; answer: Plan }
+  plan: { params: ChangeIntent; result: Plan }
   /** Carries out a plan as it was shown. */
-  write: { ask: { plan: number }; answer: Written }
+  write: { params: { plan: number }; result: WriteResult }
 }
 
 /** Questions with many answers, which come as they are found. */
-export interface Streams {
+export interface StreamMethods {
   /** Keys below a prefix whose name or value has the text. */
-  find: { ask: { prefix: string; text: string; at: Moment }; answer: Found }
+  find: { params: { prefix: string; text: string; at: Moment }; result: SearchBatch }
   /** Of a page of `rows`, only what has changed since the moment: each time all so far. */
-  changes: { ask: RowsAsked; answer: Rows & { lookedAt: number } }
+  changes: { params: RowsParams; result: RowPage & { scannedCount: number } }
   /** What others change, from now on. */
-  live: { ask: object; answer: News }
+  live: { params: object; result: LiveUpdate }
 }
 
 /** The clusters and backups that contexts name. */
-export interface Sources {
+export interface SourceList {
   /** What the screen was started for, where that has no context. */
-  home: string | undefined
+  initialSource: string | undefined
   clusters: { name: string; endpoints: string[]; isReadOnly: boolean; protected: string[] }[]
   backups: {
     folder: string
     /** The cluster that it follows. */
     of: string
     /** The first and the last time that it knows of; undefined: it cannot be read. */
-    span: Span | undefined
+    span: Interval | undefined
   }[]
   /** Why the contexts cannot be read. */
   problem: string | undefined
@@ -82,16 +88,16 @@ export interface Timeline {
   oldest: number
   newest: number
   /** Between those: revisions that nobody has any more, both ends included. */
-  gaps: Span[]
+  gaps: Interval[]
   /** Revisions of the snapshots of a backup. */
   snapshots: number[]
   /** When revisions came, as far as somebody has listened: see readings.ts. */
-  readings: Reading[]
+  observations: RevisionObservation[]
   /** Why the backup of the cluster tells nothing. */
   problem: string | undefined
 }
 
-export interface Start {
+export interface SessionInfo {
   version: string
   /** The source, as the head shows it. */
   name: string
@@ -111,26 +117,26 @@ export interface Start {
   protected: string[]
   revision: number
   /** What was changed from here, the newest first. */
-  writes: Written[]
-  rows?: Rows | undefined
+  writes: WriteResult[]
+  rows?: RowPage | undefined
 }
 
-export interface NamesAsked {
+export interface EntriesParams {
   prefix: string
   /** Only what stands behind this name. */
   after: string | undefined
   at: Moment
 }
 
-export type Names = { names: Name[]; hasMore: boolean }
+export type EntryPage = { names: DirectoryEntry[]; hasMore: boolean }
 
-export interface Name {
+export interface DirectoryEntry {
   /** The whole path. It ends with the separator when there are keys below it. */
   path: string
-  isLevel: boolean
+  isDirectory: boolean
 }
 
-export interface RowsAsked extends NamesAsked {
+export interface RowsParams extends EntriesParams {
   /** Only keys up to this one. */
   until?: string | undefined
   /** So many of them are left out. */
@@ -141,7 +147,7 @@ export interface RowsAsked extends NamesAsked {
   max?: number
 }
 
-export interface Rows {
+export interface RowPage {
   rows: Row[]
   hasMore: boolean
   revision: number
@@ -160,29 +166,29 @@ export interface Row {
   /** Undefined: not there any more. */
   value: Preview | undefined
   /** With a moment: what it was then; undefined: not there yet. */
-  was?: Preview | undefined
+  oldValue?: Preview | undefined
   /** With a moment: what has become of it. */
-  mark?: Mark | undefined
+  mark?: ChangeKind | undefined
 }
 
-export interface Recent {
+export interface RecentChanges {
   /** Of all keys there. */
   count: number
   /** The newest first; none in a level of very many keys. */
   rows: Row[]
 }
 
-export type Mark = 'added' | 'changed' | 'deleted'
+export type ChangeKind = 'added' | 'changed' | 'deleted'
 
-export type Marks = Record<Mark, number>
+export type ChangeCounts = Record<ChangeKind, number>
 
 /** The beginning of a value on one line, or what it is if it is no text. */
 export interface Preview {
   text: string
-  isNote: boolean
+  isDescription: boolean
 }
 
-export interface Value {
+export interface ValueDetails {
   key: string
   /** `JSON`, `text`, `v1 ConfigMap`, `PNG image`. */
   kind: string
@@ -199,45 +205,45 @@ export interface Value {
   /** The same bytes come back when `stored` is written. */
   isText: boolean
   /** Only the beginning is here. */
-  isCut: boolean
+  isTruncated: boolean
   /** It is a secret, and shown when asked for. */
-  isCovered: boolean
+  isMasked: boolean
   /** Changed by Kubernetes alone; the command that does it. */
   managedBy: string | undefined
   /** A `data:` URL. */
-  picture: string | undefined
+  imageUrl: string | undefined
 }
 
-export interface History {
+export interface KeyHistory {
   /** The newest first. */
-  changes: Change[]
+  changes: KeyChange[]
   /** There are older ones, but no more are shown. */
-  isCut: boolean
+  isTruncated: boolean
   /** What was before is compacted. */
   isCompacted: boolean
 }
 
-export interface Change {
+export interface KeyChange {
   revision: number
   from: number // Before it. Both can be read, and are the same if nobody knows what was before.
   to: number
   /** Milliseconds since 1970, where it is known. */
   time: number | undefined
   /** It came by then, and nobody listened for a while before. */
-  isLoose?: boolean
+  isApproximate?: boolean
   isDeletion: boolean
   /** What it did: `burst 400 → 1200`. */
-  words: string
+  summary: string
 }
 
-export interface Difference {
+export interface ValueComparison {
   lines: { mark: ' ' | '+' | '-'; text: string }[]
   /** Revisions of the value at both ends; 0: not there. */
   from: number
   to: number
 }
 
-export interface Space {
+export interface SpaceUsage {
   /** The largest first. */
   names: Usage[]
   rest: Usage
@@ -271,18 +277,18 @@ export interface Usage {
   /** Undefined: only the present is known. */
   pastBytes: number | undefined
   /** Of the names one level below, the largest, and the rest. */
-  below?: Usage[]
+  children?: Usage[]
 }
 
-export interface Cluster {
+export interface ClusterHealth {
   verdict: string
   state: 'good' | 'worse' | 'bad'
-  members: Member[]
+  members: MemberHealth[]
   /** Looks at the cluster since the screen was started, the oldest first. */
-  samples: Sample[]
+  samples: HealthSample[]
 }
 
-export interface Member {
+export interface MemberHealth {
   name: string
   address: string
   /** The first of its addresses for clients, whole. */
@@ -294,13 +300,13 @@ export interface Member {
   quota: number | undefined
   raftLag: number | undefined
   roundTripMs: number | undefined // Undefined beside other figures: late, and those are older.
-  troubles: string[] // Although it answers: no leader, a full disk, alarms.
+  warnings: string[] // Although it answers: no leader, a full disk, alarms.
   /** Why it told nothing. */
   problem: string | undefined
 }
 
 /** Of each member by its name; null: it gave no answer. */
-export interface Sample {
+export interface HealthSample {
   time: number
   revision: number | null
   members: Record<string, { roundTripMs: number; raftLag: number; size: number } | null>
@@ -313,15 +319,15 @@ export interface Finding {
   remedy: string | undefined
 }
 
-export interface Access {
+export interface AccessOverview {
   /** Undefined: this user may not see it, or the source knows none. */
   isEnabled: boolean | undefined
   problem: string | undefined
   users: { name: string; roles: string[] }[]
   roles: { name: string; grants: Grant[] }[]
-  leases: Lease[]
+  leases: LeaseSummary[]
   /** There are more. */
-  isCut: boolean
+  isTruncated: boolean
 }
 
 export interface Grant {
@@ -334,16 +340,16 @@ export interface Grant {
   end: string
 }
 
-export interface Lease {
+export interface LeaseSummary {
   id: string
   secondsLeft: number
   secondsGranted: number
   keys: string[]
-  isCut: boolean
+  isTruncated: boolean
 }
 
 /** What somebody wants to change. */
-export type Intent =
+export type ChangeIntent =
   /** `revision` is the one that was shown; 0: the key must not exist. */
   | { what: 'put'; key: string; value: string; revision: number }
   | { what: 'delete'; key: string }
@@ -359,8 +365,8 @@ export interface Plan {
   /** The first ones. */
   items: PlanItem[]
   /** Of a single key: what becomes of its value, in lines. */
-  lines: Difference['lines']
-  written: number
+  lines: ValueComparison['lines']
+  undoableWrites: number
   deleted: number
   /** What is left as it is, and why. */
   notes: string[]
@@ -372,28 +378,28 @@ export interface Plan {
 
 export interface PlanItem {
   key: string
-  mark: Mark
-  words: string
+  mark: ChangeKind
+  summary: string
 }
 
-export interface Written {
+export interface WriteResult {
   /** For `undo`. */
   id: number
   title: string
-  written: number
+  undoableWrites: number
   deleted: number
   revision: number
   /** Keys that somebody else has changed meanwhile, or that this user may not write. */
-  left: { key: string; why: 'changed' | 'denied' }[]
+  skippedKeys: { key: string; reason: 'changed' | 'denied' }[]
 }
 
-export interface Found {
+export interface SearchBatch {
   rows: Row[]
-  lookedAt: number
+  scannedCount: number
   isDone: boolean
 }
 
-export interface News {
+export interface LiveUpdate {
   revision: number
   /** Undefined: more than fit here; what is shown has to be asked for again. */
   rows: Row[] | undefined

@@ -2,189 +2,192 @@
 // moment, what it was then and what it is now.
 
 import { type KeyRange, openEnd, prefixRange } from '../../../connection/key-range.js'
-import { type Difference, differences, merged } from '../../../data/keyspace/compare.js'
-import type { Compared, Source } from '../../../data/keyspace/source.js'
-import { Pair } from '../../../protocol/etcd/pair.js'
-import { argument, bytes } from '../../framework/argument.js'
-import { pageMax } from './listing.js'
-import { placeOf } from './place.js'
-import { preview } from './preview.js'
-import type { Found, Row, Rows, RowsAsked, Streams } from './protocol.js'
+import { compareSources, type Difference, mergeByKey } from '../../../data/keyspace/compare.js'
+import type { ComparableSource, Source } from '../../../data/keyspace/source.js'
+import { KeyValueView } from '../../../protocol/etcd/key-value-view.js'
+import { argToBytes, bytesToArg } from '../../framework/argument.js'
+import { maxPageRows } from './listing.js'
+import { previewValue } from './preview.js'
+import type { Row, RowPage, RowsParams, SearchBatch, StreamMethods } from './protocol.js'
+import { seekToOffset } from './seek.js'
 
 /** Of the values that are read for a page. A page of large ones has fewer rows. */
-const pageBytes = 16 * 1024 * 1024
+const maxPageBytes = 16 * 1024 * 1024
 
 /** As they are now; with `older`, beside what they were then. */
-export async function rowsBelow(
+export async function listRows(
   { older, now }: { older: Source | undefined; now: Source },
-  asked: RowsAsked,
-): Promise<Rows> {
-  const { max = pageMax } = asked
-  const all = restOf(asked)
+  params: RowsParams,
+): Promise<RowPage> {
+  const { max = maxPageRows } = params
+  const requestedRange = requestedKeyRange(params)
   const sources = older === undefined ? [now] : [now, older]
-  const { range, skip, skipped } = await beginningOf(sources, all, asked)
+  const { range, skip, skipped } = await findPageStart(sources, requestedRange, params)
   const options = { detail: 'values', firstMax: skip + max + 1 } as const
-  const found =
+  const batches =
     older === undefined
       ? now.pairs(range, options)
-      : merged(older.pairs(range, options), now.pairs(range, options))
+      : mergeByKey(older.pairs(range, options), now.pairs(range, options))
   const rows: Row[] = []
-  let left = skip
-  let size = 0
-  let { after } = asked
-  const answer = async (hasMore: boolean): Promise<Rows> => {
+  let remainingSkip = skip
+  let sizeBytes = 0
+  let { after } = params
+  const buildPage = async (hasMore: boolean): Promise<RowPage> => {
     return { rows, hasMore, revision: await now.revision(), skipped, after }
   }
-  for await (const batch of found) {
-    for (const one of batch) {
-      if (left > 0) {
-        after = argument(one.key)
-        left--
+  for await (const batch of batches) {
+    for (const entry of batch) {
+      if (remainingSkip > 0) {
+        after = bytesToArg(entry.key)
+        remainingSkip--
         continue
       }
-      if (rows.length >= max || size > pageBytes) return answer(true)
-      if (one instanceof Pair) {
-        size += one.sizeBytes
-        rows.push(rowOf(one))
+      if (rows.length >= max || sizeBytes > maxPageBytes) return buildPage(true)
+      if (entry instanceof KeyValueView) {
+        sizeBytes += entry.sizeBytes
+        rows.push(toRow(entry))
       } else {
-        size += comparedBytes(one)
-        rows.push(comparedRow(one))
+        sizeBytes += differenceSizeBytes(entry)
+        rows.push(toComparedRow(entry))
       }
     }
   }
-  return answer(false)
+  return buildPage(false)
 }
 
-const comparedBytes = ({ before, after }: Difference): number =>
+const differenceSizeBytes = ({ before, after }: Difference): number =>
   (before?.sizeBytes ?? 0) + (after?.sizeBytes ?? 0)
 
 /** A page of what differs, as far as it was found. Among many keys that takes a while. */
-export async function* changedRows(
-  { older, now }: { older: Compared; now: Compared & Pick<Source, 'revision'> },
-  asked: RowsAsked,
+export async function* streamChangedRows(
+  { older, now }: { older: ComparableSource; now: ComparableSource & Pick<Source, 'revision'> },
+  params: RowsParams,
   clock: { now(): number },
-): AsyncGenerator<Streams['changes']['answer'], void, undefined> {
+): AsyncGenerator<StreamMethods['changes']['result'], void, undefined> {
   const rows: Row[] = []
-  let [lookedAt, size, toldMs] = [0, 0, clock.now()]
-  const answer = async (hasMore: boolean) => {
-    toldMs = clock.now()
+  let [scannedCount, sizeBytes, reportedAtMs] = [0, 0, clock.now()]
+  const buildPage = async (hasMore: boolean) => {
+    reportedAtMs = clock.now()
     const revision = await now.revision()
-    return { rows, hasMore, revision, skipped: 0, after: asked.after, lookedAt }
+    return { rows, hasMore, revision, skipped: 0, after: params.after, scannedCount }
   }
   const onCompared = (count: number): void => {
-    lookedAt += count
+    scannedCount += count
   }
-  const found = differences({ before: older, after: now }, restOf(asked), { onCompared })
-  for await (const batch of found) {
-    for (const one of batch) {
-      if (rows.length >= pageMax || size > pageBytes) return yield answer(true)
-      size += comparedBytes(one)
-      rows.push(comparedRow(one))
+  const batches = compareSources({ before: older, after: now }, requestedKeyRange(params), {
+    onCompared,
+  })
+  for await (const batch of batches) {
+    for (const entry of batch) {
+      if (rows.length >= maxPageRows || sizeBytes > maxPageBytes) return yield buildPage(true)
+      sizeBytes += differenceSizeBytes(entry)
+      rows.push(toComparedRow(entry))
     }
-    if (clock.now() - toldMs >= tellMs) yield answer(true)
+    if (clock.now() - reportedAtMs >= progressIntervalMs) yield buildPage(true)
   }
-  yield answer(false)
+  yield buildPage(false)
 }
 
 /** Where the page begins, by the numbers of the source that has more keys there. */
-async function beginningOf(sources: readonly Source[], range: KeyRange, asked: RowsAsked) {
-  const { near, skip = 0, max = pageMax } = asked
+async function findPageStart(sources: readonly Source[], range: KeyRange, params: RowsParams) {
+  const { near, skip = 0, max = maxPageRows } = params
   if (near === undefined && skip === 0) return { range, skip: 0, skipped: 0 }
-  const before = near === undefined ? range : { ...range, range_end: bytes(near) }
+  const precedingRange = near === undefined ? range : { ...range, range_end: argToBytes(near) }
   const counts = await Promise.all(
-    sources.map(async (source) => (await source.counts([before]))[0] ?? 0),
+    sources.map(async (source) => (await source.counts([precedingRange]))[0] ?? 0),
   )
   const count = Math.max(...counts)
   // Not at the edge of the page. And if others have deleted all that would be on it: the last one.
-  const around = count < max ? 0 : count - max / 2
-  const left = skip < count ? skip : Math.max(0, count - max)
-  const skipped = near === undefined ? left : around
+  const centeredSkip = count < max ? 0 : count - max / 2
+  const clampedSkip = skip < count ? skip : Math.max(0, count - max)
+  const skipped = near === undefined ? clampedSkip : centeredSkip
   const source = sources[counts.indexOf(count)] as Source
-  return { ...(await placeOf(source, { range, skip: skipped })), skipped }
+  return { ...(await seekToOffset(source, { range, skip: skipped })), skipped }
 }
 
 /** What is left of the keys below the prefix. */
-function restOf({ prefix, after, until }: Omit<RowsAsked, 'at'>): KeyRange {
-  const { key, range_end: end } = prefixRange(bytes(prefix))
-  const behind = (name: string): Buffer => Buffer.concat([bytes(name), openEnd])
+function requestedKeyRange({ prefix, after, until }: Omit<RowsParams, 'at'>): KeyRange {
+  const { key, range_end: end } = prefixRange(argToBytes(prefix))
+  const keyAfter = (name: string): Buffer => Buffer.concat([argToBytes(name), openEnd])
   return {
-    key: after === undefined ? key : behind(after),
-    range_end: until === undefined ? end : behind(until),
+    key: after === undefined ? key : keyAfter(after),
+    range_end: until === undefined ? end : keyAfter(until),
   }
 }
 
-export function rowOf(pair: Pair): Row {
-  const { key, value, modRevision, lease } = pair
+export function toRow(kv: KeyValueView): Row {
+  const { key, value, modRevision, lease } = kv
   return {
-    key: argument(key),
+    key: bytesToArg(key),
     size: value.length,
     revision: modRevision,
     ...(lease !== 0n && { isLeased: true }),
-    value: preview(key, value),
+    value: previewValue(key, value),
   }
 }
 
-function comparedRow({ key, before, after }: Difference): Row {
-  const was = before && preview(key, before.value)
-  const base = after ?? before
+function toComparedRow({ key, before, after }: Difference): Row {
+  const oldValue = before && previewValue(key, before.value)
+  const latestKv = after ?? before
   const isSame = before !== undefined && after !== undefined && before.value.equals(after.value)
   return {
-    key: argument(key),
-    size: base?.value.length ?? 0,
-    revision: base?.modRevision ?? 0,
-    was,
-    value: after && preview(key, after.value),
-    mark: isSame ? undefined : markOf({ before, after }),
+    key: bytesToArg(key),
+    size: latestKv?.value.length ?? 0,
+    revision: latestKv?.modRevision ?? 0,
+    oldValue,
+    value: after && previewValue(key, after.value),
+    mark: isSame ? undefined : changeKindOf({ before, after }),
   }
 }
 
-export function markOf({ before, after }: Pick<Difference, 'before' | 'after'>) {
+export function changeKindOf({ before, after }: Pick<Difference, 'before' | 'after'>) {
   if (before === undefined) return 'added'
   return after === undefined ? 'deleted' : 'changed'
 }
 
 /** A screen shows no more; a search with so many answers wants more words. */
-const foundMax = 500
+const maxMatches = 500
 
 /** Between two words on how far the search is. */
-const tellMs = 250
+const progressIntervalMs = 250
 
 /** Looks at names and values, capital letters or not. */
-export async function* foundRows(
+export async function* searchRows(
   source: Source,
   { prefix, text }: { prefix: string; text: string },
   { now }: { now(): number },
-): AsyncGenerator<Found, void, undefined> {
-  const isWanted = textSearch(text)
-  const nameFrom = bytes(prefix).length
-  let lookedAt = 0
+): AsyncGenerator<SearchBatch, void, undefined> {
+  const matches = createTextMatcher(text)
+  const nameOffset = argToBytes(prefix).length
+  let scannedCount = 0
   let count = 0
   let rows: Row[] = []
-  let toldMs = now()
-  const wanted = (pair: Pair): boolean => {
-    lookedAt++
-    return isWanted(pair, nameFrom)
+  let reportedAtMs = now()
+  const countAndMatch = (kv: KeyValueView): boolean => {
+    scannedCount++
+    return matches(kv, nameOffset)
   }
-  const range = prefixRange(bytes(prefix))
-  for await (const pairs of source.pairs(range, { detail: 'values', isWanted: wanted })) {
-    for (const pair of pairs.slice(0, foundMax - count)) rows.push(rowOf(pair))
+  const range = prefixRange(argToBytes(prefix))
+  for await (const kvs of source.pairs(range, { detail: 'values', isWanted: countAndMatch })) {
+    for (const kv of kvs.slice(0, maxMatches - count)) rows.push(toRow(kv))
     count += rows.length
-    if (count >= foundMax) break
-    if (now() - toldMs < tellMs) continue
-    yield { rows, lookedAt, isDone: false }
+    if (count >= maxMatches) break
+    if (now() - reportedAtMs < progressIntervalMs) continue
+    yield { rows, scannedCount, isDone: false }
     rows = []
-    toldMs = now()
+    reportedAtMs = now()
   }
-  yield { rows, lookedAt, isDone: true }
+  yield { rows, scannedCount, isDone: true }
 }
 
 /** Bytes are compared as latin1, so that a text is found among bytes that are none, too. */
-function textSearch(text: string): (pair: Pair, nameFrom: number) => boolean {
-  const wanted = bytes(text)
-  const pattern = wanted.toString('latin1').replace(/[.*+?^${}()|[\]\\]/g, '\\$&')
+function createTextMatcher(text: string): (kv: KeyValueView, nameOffset: number) => boolean {
+  const needle = argToBytes(text)
+  const pattern = needle.toString('latin1').replace(/[.*+?^${}()|[\]\\]/g, '\\$&')
   // Letters beyond ASCII are several bytes, of which no other letter is made by a flag.
-  const isAscii = wanted.every((byte) => byte < 0x80)
+  const isAscii = needle.every((byte) => byte < 0x80)
   const regex = new RegExp(pattern, isAscii ? 'i' : '')
-  const has = (data: Buffer): boolean => regex.test(data.toString('latin1'))
-  return ({ key, value }, nameFrom) => has(key.subarray(nameFrom)) || has(value)
+  const containsText = (data: Buffer): boolean => regex.test(data.toString('latin1'))
+  return ({ key, value }, nameOffset) =>
+    containsText(key.subarray(nameOffset)) || containsText(value)
 }

@@ -6,15 +6,15 @@ export class ScreenError extends Error {
   override readonly name = 'ScreenError'
 
   /** The cluster did not get to answer: the same question may have one in a moment. */
-  get isPassing(): boolean {
-    return this.cause !== undefined && !isRefusal(this.cause)
+  get isTransient(): boolean {
+    return this.cause !== undefined && !isRejection(this.cause)
   }
 }
 
 /** As gRPC calls what a user may not do, or what is wrong with their name or password. */
-const refusals: ReadonlySet<number> = new Set([3, 7, 16])
+const rejectionStatuses: ReadonlySet<number> = new Set([3, 7, 16])
 
-const isRefusal = (error: unknown): boolean =>
+const isRejection = (error: unknown): boolean =>
   error instanceof EtcdError
-    ? refusals.has(error.status)
-    : error instanceof Error && isRefusal(error.cause)
+    ? rejectionStatuses.has(error.status)
+    : error instanceof Error && isRejection(error.cause)

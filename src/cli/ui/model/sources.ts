@@ -1,41 +1,46 @@
 // sources.ts: what a screen can go to: the clusters that the user has contexts for, and the backups
 // that those name.
-import type { CommandContext } from '../../framework/context.js'
+import type { CommandContext } from '../../framework/command.js'
 import { readContexts } from '../../framework/contexts/file.js'
-import { contextsFile } from '../../framework/contexts/location.js'
-import type { Sources } from './protocol.js'
-import type { Span } from './readings.js'
+import { locateContextsFile } from '../../framework/contexts/location.js'
+import type { SourceList } from './protocol.js'
+import type { Interval } from './revision-times.js'
 
-type Parts = Pick<CommandContext, 'env' | 'files' | 'bucket'>
+type SourceListDeps = Pick<CommandContext, 'env' | 'files' | 'bucket'>
 
-export async function sourcesOf(ctx: Parts): Promise<Omit<Sources, 'home'>> {
+export async function listSources(ctx: SourceListDeps): Promise<Omit<SourceList, 'initialSource'>> {
   const { env, files } = ctx
-  const found: Omit<Sources, 'home'> = { clusters: [], backups: [], problem: undefined }
-  const place = contextsFile(env)
-  if (place.file === undefined || !(await files.exists(place.file))) return found
+  const sources: Omit<SourceList, 'initialSource'> = {
+    clusters: [],
+    backups: [],
+    problem: undefined,
+  }
+  const contextsLocation = locateContextsFile(env)
+  if (contextsLocation.file === undefined || !(await files.exists(contextsLocation.file)))
+    return sources
   try {
-    const contexts = await readContexts(place)
+    const contexts = await readContexts(contextsLocation)
     for (const name of contexts.names) {
       const { values, guard, backup: folder } = contexts.context(name, true)
-      const where = Array.isArray(values.endpoints) ? values.endpoints : [values.discoverySrv]
-      found.clusters.push({
+      const addresses = Array.isArray(values.endpoints) ? values.endpoints : [values.discoverySrv]
+      sources.clusters.push({
         name,
-        endpoints: where.map((one) => String(one).replace(/^https?:\/\//, '')),
+        endpoints: addresses.map((address) => String(address).replace(/^https?:\/\//, '')),
         isReadOnly: guard?.isReadOnly ?? false,
         protected: guard?.protected.map(({ prefix }) => prefix) ?? [],
       })
       if (folder === undefined) continue
-      found.backups.push({ folder, of: name, span: await spanOf(folder, ctx) })
+      sources.backups.push({ folder, of: name, span: await backupTimeRange(folder, ctx) })
     }
   } catch (error) {
-    found.problem = error instanceof Error ? error.message : String(error)
+    sources.problem = error instanceof Error ? error.message : String(error)
   }
-  return found
+  return sources
 }
 
-async function spanOf(folder: string, ctx: Parts): Promise<Span | undefined> {
-  const { backupTimes } = await import('../../../data/keyspace/backup-times.js')
-  const { heard } = await backupTimes(folder, ctx).catch(() => ({ heard: [] }))
-  const [first, last] = [heard[0], heard.at(-1)]
+async function backupTimeRange(folder: string, ctx: SourceListDeps): Promise<Interval | undefined> {
+  const { readBackupTimes } = await import('../../../data/keyspace/backup-times.js')
+  const { samples } = await readBackupTimes(folder, ctx).catch(() => ({ samples: [] }))
+  const [first, last] = [samples[0], samples.at(-1)]
   return first && last && { from: first.time, to: last.time }
 }

@@ -1,60 +1,72 @@
 // space.ts: what the names on a level take, with the largest names below each, for a picture.
 
-import { basis } from '../../../data/keyspace/level.js'
-import { type NameUsage, usageOfNames } from '../../../data/keyspace/name-usage.js'
+import { type EntryUsage, measureDirectory } from '../../../data/keyspace/directory-usage.js'
+import { childPrefix } from '../../../data/keyspace/key-directory.js'
 import type { Source } from '../../../data/keyspace/source.js'
-import { argument, bytes } from '../../framework/argument.js'
-import type { Space, Usage } from './protocol.js'
+import { argToBytes, bytesToArg } from '../../framework/argument.js'
+import type { SpaceUsage, Usage } from './protocol.js'
 
 /** On one level of the picture. Smaller names could not be seen. */
-const namesMax = 300
-const belowMax = 80
+const maxEntries = 300
+const maxChildren = 80
 
 /** A lone name in a name is no level of its own, so some more are read than are shown. */
-const depthMax = 5
+const maxDepth = 5
 
-type Tree = Usage & { below: Tree[] }
+type UsageTree = Usage & { children: UsageTree[] }
 
-export async function spaceOf(source: Pick<Source, 'usage'>, prefix: string): Promise<Space> {
-  const level = { prefix: bytes(prefix), separator: Buffer.from('/') }
-  const base = argument(basis(level))
-  const found = await usageOfNames(source, level, { depthMax, namesMax: 50_000 })
-  const usage = ({ path, ...sizes }: NameUsage): Tree => {
+export async function loadSpaceUsage(
+  source: Pick<Source, 'usage'>,
+  prefix: string,
+): Promise<SpaceUsage> {
+  const level = { prefix: argToBytes(prefix), separator: Buffer.from('/') }
+  const base = bytesToArg(childPrefix(level))
+  const measured = await measureDirectory(source, level, { depthMax: maxDepth, namesMax: 50_000 })
+  const toTree = ({ path, ...sizes }: EntryUsage): UsageTree => {
     const { keyCount, bytes: size, pastBytes } = sizes
-    return { name: base + argument(path), keyCount, bytes: size, pastBytes, below: [] }
+    return { name: base + bytesToArg(path), keyCount, bytes: size, pastBytes, children: [] }
   }
-  const trees = new Map(found.names.map((one) => [base + argument(one.path), usage(one)]))
-  const top: Tree[] = []
+  const trees = new Map(
+    measured.names.map((entry) => [base + bytesToArg(entry.path), toTree(entry)]),
+  )
+  const topLevel: UsageTree[] = []
   for (const tree of trees.values()) {
-    const parent = trees.get(above(tree.name))
-    ;(parent?.below ?? top).push(tree)
+    const parent = trees.get(parentPath(tree.name))
+    ;(parent?.children ?? topLevel).push(tree)
   }
-  const names = top.slice(0, namesMax).map(shown)
-  const total = { ...usage(found.total), name: prefix }
-  return { names, rest: restOf(total, names), total }
+  const names = topLevel.slice(0, maxEntries).map(pruneTree)
+  const total = { ...toTree(measured.total), name: prefix }
+  return { names, rest: remainingUsage(total, names), total }
 }
 
 /** What is left of a sum. */
-function restOf(total: Usage, names: readonly Usage[]): Usage {
-  const left = (of: (usage: Usage) => number): number =>
-    names.reduce((sum, one) => sum - of(one), of(total))
+function remainingUsage(total: Usage, entries: readonly Usage[]): Usage {
+  const remainder = (metric: (usage: Usage) => number): number =>
+    entries.reduce((sum, entry) => sum - metric(entry), metric(total))
   return {
     name: '',
-    keyCount: left(({ keyCount }) => keyCount),
-    bytes: left(({ bytes: size }) => size),
-    pastBytes: total.pastBytes && left(({ pastBytes = 0 }) => pastBytes),
+    keyCount: remainder(({ keyCount }) => keyCount),
+    bytes: remainder(({ bytes: size }) => size),
+    pastBytes: total.pastBytes && remainder(({ pastBytes = 0 }) => pastBytes),
   }
 }
 
-const above = (name: string): string => name.slice(0, name.replace(/\/$/, '').lastIndexOf('/') + 1)
+const parentPath = (name: string): string =>
+  name.slice(0, name.replace(/\/$/, '').lastIndexOf('/') + 1)
 
 /** With one level below it: the first that has more than one name. */
-function shown(tree: Tree): Usage {
-  let level = tree
-  for (let [only, other] = level.below; only !== undefined && !other && only.below.length > 0; ) {
-    level = only
-    ;[only, other] = level.below
+function pruneTree(tree: UsageTree): Usage {
+  let node = tree
+  for (
+    let [firstChild, secondChild] = node.children;
+    firstChild !== undefined && !secondChild && firstChild.children.length > 0;
+  ) {
+    node = firstChild
+    ;[firstChild, secondChild] = node.children
   }
-  const below = level.below.slice(0, belowMax).map((one) => ({ ...one, below: [] }))
-  return { ...tree, below: below.length === 0 ? [] : [...below, restOf(level, below)] }
+  const children = node.children.slice(0, maxChildren).map((entry) => ({ ...entry, children: [] }))
+  return {
+    ...tree,
+    children: children.length === 0 ? [] : [...children, remainingUsage(node, children)],
+  }
 }

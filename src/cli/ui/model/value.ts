@@ -1,132 +1,134 @@
 // value.ts: one key, whole: what its value is, what it says, what is stored, and who may change it.
 
 import type { Source } from '../../../data/keyspace/source.js'
-import type { Pair } from '../../../protocol/etcd/pair.js'
-import { argument } from '../../framework/argument.js'
+import type { KeyValueView } from '../../../protocol/etcd/key-value-view.js'
+import { bytesToArg } from '../../framework/argument.js'
 import { hexId } from '../../output/numbers.js'
-import { bytesKind, isSecret, isText, pictureType } from './preview.js'
-import type { Change, Difference, History, Value } from './protocol.js'
-import { isLoose, type Span } from './readings.js'
-import { newWords } from './words.js'
+import { createChangeSummarizer } from './change-summary.js'
+import { describeBinary, detectImageFormat, isSecret, isText } from './preview.js'
+import type { KeyChange, KeyHistory, ValueComparison, ValueDetails } from './protocol.js'
+import { type Interval, isApproximate } from './revision-times.js'
 
 /** Of a value on a screen. Further down nobody reads; `get` has it all. */
-const shownBytesMax = 256 * 1024
+const maxDisplayedBytes = 256 * 1024
 
 /** As a picture, and as what can be edited: etcd takes requests of 1.5 MiB. */
-const wholeBytesMax = 1.5 * 1024 * 1024
+const maxCompleteBytes = 1.5 * 1024 * 1024
 
-export async function shownValue(
-  pair: Pair,
-  { source, isUncovered }: { source: Source; isUncovered: boolean },
-): Promise<Value> {
-  const { decodedText, decodedValue, kubectlLine } = await import('../../output/decode.js')
-  const { key, value } = pair
-  const isCovered = isSecret(key) && !isUncovered
-  const shown = {
-    key: argument(key),
+export async function loadValueDetails(
+  kv: KeyValueView,
+  { source, isRevealed }: { source: Source; isRevealed: boolean },
+): Promise<ValueDetails> {
+  const { renderDecodedValue, decodeValue, kubectlEditHint } = await import(
+    '../../output/decode.js'
+  )
+  const { key, value } = kv
+  const isMasked = isSecret(key) && !isRevealed
+  const metadata = {
+    key: bytesToArg(key),
     size: value.length,
-    created: pair.createRevision,
-    revision: pair.modRevision,
-    version: pair.version,
-    lease: await leaseOf(pair, source),
-    managedBy: kubectlLine({ key, value }),
-    isCovered,
+    created: kv.createRevision,
+    revision: kv.modRevision,
+    version: kv.version,
+    lease: await loadLease(kv, source),
+    managedBy: kubectlEditHint({ key, value }),
+    isMasked,
   }
-  const kind = bytesKind(value)
-  if (isCovered) {
-    const nothing = { decoded: undefined, stored: '', picture: undefined }
-    return { ...shown, ...nothing, kind: kind ?? 'text', isText: false, isCut: false }
+  const kind = describeBinary(value)
+  if (isMasked) {
+    const noContent = { decoded: undefined, stored: '', imageUrl: undefined }
+    return { ...metadata, ...noContent, kind: kind ?? 'text', isText: false, isTruncated: false }
   }
-  const isCut = value.length > shownBytesMax
-  const start = value.subarray(0, shownBytesMax)
-  const isWhole = isText(value) && value.length <= wholeBytesMax
-  const stored = isWhole ? value.toString() : decodedText(Buffer.from(start))
+  const isTruncated = value.length > maxDisplayedBytes
+  const displayedBytes = value.subarray(0, maxDisplayedBytes)
+  const isCompleteText = isText(value) && value.length <= maxCompleteBytes
+  const stored = isCompleteText ? value.toString() : renderDecodedValue(Buffer.from(displayedBytes))
   // Only what is whole can be read as an object.
-  const object = isCut ? undefined : decodedValue(value)
+  const object = isTruncated ? undefined : decodeValue(value)
   const isObject = typeof object === 'object' && object !== null
-  const picture = value.length <= wholeBytesMax ? pictureType(value) : undefined
+  const imageFormat = value.length <= maxCompleteBytes ? detectImageFormat(value) : undefined
   return {
-    ...shown,
+    ...metadata,
     kind: kind ?? (isObject ? 'JSON' : 'text'),
-    decoded: isObject ? decodedText(value) : undefined,
+    decoded: isObject ? renderDecodedValue(value) : undefined,
     stored,
-    isText: isWhole,
-    isCut: isCut && !isWhole,
-    picture: picture && `data:${picture[0]};base64,${value.toString('base64')}`,
+    isText: isCompleteText,
+    isTruncated: isTruncated && !isCompleteText,
+    imageUrl: imageFormat && `data:${imageFormat[0]};base64,${value.toString('base64')}`,
   }
 }
 
-async function leaseOf({ lease }: Pair, source: Source): Promise<Value['lease']> {
+async function loadLease({ lease }: KeyValueView, source: Source): Promise<ValueDetails['lease']> {
   if (lease === 0n) return undefined
   const seconds = await source.ttlOf(lease).catch(() => undefined)
   return { id: hexId(String(lease)), seconds }
 }
 
 /** Older ones are in `tsctl history`. */
-const changesMax = 200
+const maxChanges = 200
 
-export async function historyOf(
+export async function loadKeyHistory(
   key: Buffer,
   source: Source,
-  { oldest, timeOf }: { oldest: number; timeOf(revision: number): Promise<Span | undefined> },
-): Promise<History> {
-  const words = await newWords()
-  const changes: Omit<Change, 'from' | 'to'>[] = []
+  { oldest, timeOf }: { oldest: number; timeOf(revision: number): Promise<Interval | undefined> },
+): Promise<KeyHistory> {
+  const summarize = await createChangeSummarizer()
+  const changes: Omit<KeyChange, 'from' | 'to'>[] = []
   let before: Buffer | undefined
   let count = 0
   let isCompacted = false
   for await (const batch of source.changes({ key, range_end: Buffer.alloc(0) })) {
-    for (const { revision, isDeletion, pair, time } of batch) {
-      const after = isDeletion ? undefined : Buffer.from(pair.value)
-      if (count++ === 0) isCompacted = !isDeletion && pair.version > 1
-      const said = isSecret(key) ? 'secret' : words({ key, before, after })
-      changes.push({ revision, ...timed(time), isDeletion, words: said })
-      if (changes.length > 2 * changesMax) changes.splice(0, changesMax)
+    for (const { revision, isDeletion, pair: kv, time } of batch) {
+      const after = isDeletion ? undefined : Buffer.from(kv.value)
+      if (count++ === 0) isCompacted = !isDeletion && kv.version > 1
+      const summary = isSecret(key) ? 'secret' : summarize({ key, before, after })
+      changes.push({ revision, ...timeFields(time), isDeletion, summary })
+      if (changes.length > 2 * maxChanges) changes.splice(0, maxChanges)
       before = after
     }
   }
-  const shown = changes.slice(-changesMax).reverse()
-  for (const change of shown) {
-    if (change.time === undefined) Object.assign(change, timed(await timeOf(change.revision)))
+  const latestChanges = changes.slice(-maxChanges).reverse()
+  for (const change of latestChanges) {
+    if (change.time === undefined) Object.assign(change, timeFields(await timeOf(change.revision)))
   }
   const newest = await source.revision()
-  const readable = shown.map((change, at): Change => {
+  const changesWithBounds = latestChanges.map((change, index): KeyChange => {
     const { revision } = change
     if (revision > oldest) return { ...change, from: Math.max(1, revision - 1), to: revision }
     // What it left is there until the next change.
-    const last = (shown[at - 1]?.revision ?? newest + 1) - 1
-    return { ...change, from: last, to: last }
+    const lastRevision = (latestChanges[index - 1]?.revision ?? newest + 1) - 1
+    return { ...change, from: lastRevision, to: lastRevision }
   })
-  return { changes: readable, isCut: count > changesMax, isCompacted }
+  return { changes: changesWithBounds, isTruncated: count > maxChanges, isCompacted }
 }
 
-const timed = (span: Span | undefined): Pick<Change, 'time' | 'isLoose'> => {
-  return { time: span?.to, ...(span && isLoose(span) && { isLoose: true }) }
+const timeFields = (interval: Interval | undefined): Pick<KeyChange, 'time' | 'isApproximate'> => {
+  return { time: interval?.to, ...(interval && isApproximate(interval) && { isApproximate: true }) }
 }
 
 /** As lines, decoded where a value says more than its bytes. */
-export async function linesBetween(
+export async function diffValues(
   key: Buffer,
   before: Buffer | undefined,
   after: Buffer | undefined,
-): Promise<Difference['lines']> {
+): Promise<ValueComparison['lines']> {
   if (isSecret(key)) return []
-  const [{ changedLines }, { decodedText }] = await Promise.all([
+  const [{ diffLines }, { renderDecodedValue }] = await Promise.all([
     import('../../output/changed-lines.js'),
     import('../../output/decode.js'),
   ])
-  const text = (value: Buffer | undefined): string =>
-    value === undefined ? '' : decodedText(Buffer.from(value.subarray(0, shownBytesMax)))
-  return [...changedLines(text(before), text(after))]
+  const toText = (value: Buffer | undefined): string =>
+    value === undefined ? '' : renderDecodedValue(Buffer.from(value.subarray(0, maxDisplayedBytes)))
+  return [...diffLines(toText(before), toText(after))]
 }
 
-export async function differenceOf(
+export async function compareVersions(
   key: Buffer,
-  before: Pair | undefined,
-  after: Pair | undefined,
-): Promise<Difference> {
+  before: KeyValueView | undefined,
+  after: KeyValueView | undefined,
+): Promise<ValueComparison> {
   return {
-    lines: await linesBetween(key, before?.value, after?.value),
+    lines: await diffValues(key, before?.value, after?.value),
     from: before?.modRevision ?? 0,
     to: after?.modRevision ?? 0,
   }

@@ -1,15 +1,23 @@
 // actions.ts: what each key does. The letters are those of the page of `tsctl ui`.
-import type { Intent, Moment } from '../model/protocol.js'
-import { above } from '../model/shown.js'
-import { withCursor, withFailuresAgain } from './answers.js'
-import { layoutOf } from './layout.js'
-import { changeAt, chosenChange } from './needs.js'
-import { answerTo, chosen, chosenKey, type Input, type State, unread } from './state.js'
-import { edited, inputOf, inputWith } from './typing.js'
+
+import { parentDirectory } from '../model/format.js'
+import type { ChangeIntent, Moment } from '../model/protocol.js'
+import { computeLayout } from './layout.js'
+import { applyEditingKey, createPrompt, insertText } from './prompt.js'
+import { selectedChange, selectedChangeIndex } from './queries.js'
+import { withCursor, withFailuresRetried } from './results.js'
+import {
+  cachedResult,
+  type Prompt,
+  type State,
+  selectedEntry,
+  selectedKey,
+  unloadedList,
+} from './state.js'
 
 /** What is done once, and not as long as it is needed. */
-export type Act =
-  | { readonly do: 'plan'; readonly intent: Intent }
+export type Effect =
+  | { readonly do: 'plan'; readonly intent: ChangeIntent }
   | { readonly do: 'write'; readonly plan: number }
   /** In the user's editor. */
   | { readonly do: 'edit'; readonly key: string; readonly value: string; readonly revision: number }
@@ -19,10 +27,10 @@ export type Act =
   | { readonly do: 'redraw' | 'suspend' | 'quit' }
 
 /** The next state; with something to do, both. */
-export type Next = State | readonly [State, Act]
+export type Transition = State | readonly [State, Effect]
 
 /** For the box behind `?`. */
-export const keyTexts: readonly (readonly [keys: string, what: string])[] = [
+export const shortcutHelp: readonly (readonly [keys: string, what: string])[] = [
   ['j k ↓ ↑', 'next, previous; Page and g G for more'],
   ['Enter →', 'into a level, into a value'],
   ['← Backspace', 'the level above'],
@@ -39,275 +47,313 @@ export const keyTexts: readonly (readonly [keys: string, what: string])[] = [
   ['Ctrl-Z  q', 'to the shell for a while, and for good'],
 ]
 
-export function keyPressed(state: State, key: string): Next {
+export function handleKey(state: State, key: string): Transition {
   if (key === 'ctrl-c') return [state, { do: 'quit' }]
   if (key === 'ctrl-z') return [state, { do: 'suspend' }]
   if (key === 'ctrl-l') return [state, { do: 'redraw' }]
-  if (state.plan !== undefined) return answeredPlan(state, state.plan.id, key)
-  if (state.input !== undefined) return typed(state, state.input, key)
-  if (state.isHelp) return { ...state, isHelp: false }
-  if (state.source !== undefined) return chosenSource(state, state.source, key)
-  const next = withFailuresAgain(state)
+  if (state.plan !== undefined) return handlePlanKey(state, state.plan.id, key)
+  if (state.input !== undefined) return handlePromptKey(state, state.input, key)
+  if (state.isHelpOpen) return { ...state, isHelpOpen: false }
+  if (state.sourceCursor !== undefined) return handleSourceListKey(state, state.sourceCursor, key)
+  const next = withFailuresRetried(state)
   return (
-    moved(next, key) ?? (Object.hasOwn(actions, key) ? actions[key]?.(next) : undefined) ?? next
+    handleMovementKey(next, key) ??
+    (Object.hasOwn(actions, key) ? actions[key]?.(next) : undefined) ??
+    next
   )
 }
 
-function answeredPlan(state: State, plan: number, key: string): Next {
+function handlePlanKey(state: State, planId: number, key: string): Transition {
   const lines = { down: 1, j: 1, up: -1, k: -1, pagedown: 10, pageup: -10 }[key]
   if (lines !== undefined) return { ...state, scroll: Math.max(0, state.scroll + lines) }
-  const isRefused = state.plan?.refusal !== undefined
-  const left = { ...state, plan: undefined, scroll: 0 }
-  if (key === 'y' && !isRefused)
+  const isRejected = state.plan?.refusal !== undefined
+  const closedState = { ...state, plan: undefined, scroll: 0 }
+  if (key === 'y' && !isRejected)
     return [
-      { ...left, message: 'Writing…' },
-      { do: 'write', plan },
+      { ...closedState, message: 'Writing…' },
+      { do: 'write', plan: planId },
     ]
-  return isRefused || /^(n|q|escape|enter)$/.test(key)
-    ? { ...left, message: 'Nothing was changed' }
+  return isRejected || /^(n|q|escape|enter)$/.test(key)
+    ? { ...closedState, message: 'Nothing was changed' }
     : state
 }
 
-function chosenSource(state: State, at: number, key: string): Next {
+function handleSourceListKey(state: State, index: number, key: string): Transition {
   const names = sourceNames(state)
   const step = { down: 1, j: 1, up: -1, k: -1 }[key]
   if (step !== undefined) {
-    return { ...state, source: Math.max(0, Math.min(names.length - 1, at + step)) }
+    return { ...state, sourceCursor: Math.max(0, Math.min(names.length - 1, index + step)) }
   }
-  const left = { ...state, source: undefined }
-  if (key !== 'enter') return /^(escape|q|left|c)$/.test(key) ? left : state
-  return at < names.length ? [left, { do: 'open', source: names[at] }] : state
+  const closedState = { ...state, sourceCursor: undefined }
+  if (key !== 'enter') return /^(escape|q|left|c)$/.test(key) ? closedState : state
+  return index < names.length ? [closedState, { do: 'open', source: names[index] }] : state
 }
 
 /** In the order in which they are listed; undefined: what the screen was started for. */
 function sourceNames(state: State): readonly (string | undefined)[] {
-  const { answer } = answerTo(state, 'sources', {})
-  if (answer === undefined) return []
+  const { result } = cachedResult(state, 'sources', {})
+  if (result === undefined) return []
   return [
-    ...(answer.home === undefined ? [] : [undefined]),
-    ...answer.clusters.map(({ name }) => name),
-    ...answer.backups.map(({ folder }) => folder),
+    ...(result.initialSource === undefined ? [] : [undefined]),
+    ...result.clusters.map(({ name: contextName }) => contextName),
+    ...result.backups.map(({ folder }) => folder),
   ]
 }
 
-function moved(state: State, key: string): State | undefined {
-  const { height } = layoutOf(state.size)
+function handleMovementKey(state: State, key: string): State | undefined {
+  const { height } = computeLayout(state.size)
   const steps: Readonly<Record<string, number>> = {
-    ...{ down: 1, j: 1, up: -1, k: -1, pagedown: height, ' ': height, pageup: -height },
+    down: 1,
+    j: 1,
+    up: -1,
+    k: -1,
+    pagedown: height,
+    ' ': height,
+    pageup: -height,
     // As in pagers and in vi.
-    ...{ 'ctrl-f': height, 'ctrl-d': height, 'ctrl-b': -height, 'ctrl-u': -height },
-    ...{ home: -Infinity, g: -Infinity, end: Infinity, G: Infinity },
+    'ctrl-f': height,
+    'ctrl-d': height,
+    'ctrl-b': -height,
+    'ctrl-u': -height,
+    home: -Infinity,
+    g: -Infinity,
+    end: Infinity,
+    G: Infinity,
   }
   const step = Object.hasOwn(steps, key) ? steps[key] : undefined
   if (step === undefined) return undefined
   if (state.view === 'keys' && state.focus === 'list') {
     const { list, search, cursor } = state
     if (step === -Infinity && list.after !== undefined && search === undefined) {
-      return withCursor({ ...state, list: unread() }, 0)
+      return withCursor({ ...state, list: unloadedList() }, 0)
     }
     if (step === Infinity && list.hasMore && search === undefined) {
-      const unread = { ...list, after: undefined, isRead: false, wanted: undefined, isToEnd: true }
-      return { ...state, list: unread }
+      const reloadingList = {
+        ...list,
+        after: undefined,
+        isLoaded: false,
+        targetPath: undefined,
+        shouldJumpToEnd: true,
+      }
+      return { ...state, list: reloadingList }
     }
-    return withCursor(state, cursor.at + step)
+    return withCursor(state, cursor.index + step)
   }
   if (state.view === 'keys' && state.focus === 'history') {
-    return changeBy(state, step)
+    return moveChangeSelection(state, step)
   }
   // view.ts knows how many lines there are, and stops at the last.
   const scroll = Math.max(0, Math.min(1e6, state.scroll + step))
   return { ...state, scroll }
 }
 
-function changeBy(state: State, step: number): State {
-  const { answer } = answerTo(state, 'history', { key: chosen(state)?.path ?? '' })
-  const changes = answer?.changes ?? []
-  const at = Math.max(0, Math.min(changes.length - 1, changeAt(state, changes) + step))
-  return { ...state, change: changes[at]?.revision ?? 0, scroll: 0 }
+function moveChangeSelection(state: State, step: number): State {
+  const { result } = cachedResult(state, 'history', { key: selectedEntry(state)?.path ?? '' })
+  const changes = result?.changes ?? []
+  const index = Math.max(
+    0,
+    Math.min(changes.length - 1, selectedChangeIndex(state, changes) + step),
+  )
+  return { ...state, selectedRevision: changes[index]?.revision ?? 0, scroll: 0 }
 }
 
-const actions: Readonly<Record<string, (state: State) => Next>> = {
+const actions: Readonly<Record<string, (state: State) => Transition>> = {
   q: (state) => [state, { do: 'quit' }],
-  '?': (state) => ({ ...state, isHelp: true }),
-  escape: back,
-  enter: into,
-  right: into,
-  l: into,
-  left: out,
-  backspace: out,
-  '1': (state) => viewed(state, 'keys'),
-  '2': (state) => viewed(state, 'space'),
-  '3': (state) => viewed(state, 'cluster'),
-  '4': (state) => viewed(state, 'access'),
-  '/': (state) => asking(state, inputOf('find')),
-  c: (state) => ({ ...state, source: 0 }),
-  '@': (state) => asking(state, inputOf('moment', state.at)),
+  '?': (state) => ({ ...state, isHelpOpen: true }),
+  escape: goBack,
+  enter: enterSelection,
+  right: enterSelection,
+  l: enterSelection,
+  left: leavePane,
+  backspace: leavePane,
+  '1': (state) => withView(state, 'keys'),
+  '2': (state) => withView(state, 'space'),
+  '3': (state) => withView(state, 'cluster'),
+  '4': (state) => withView(state, 'access'),
+  '/': (state) => withPrompt(state, createPrompt('find')),
+  c: (state) => ({ ...state, sourceCursor: 0 }),
+  '@': (state) => withPrompt(state, createPrompt('moment', state.at)),
   h: (state) =>
-    chosenKey(state) === undefined
-      ? said(state, 'Levels have no history: choose a key')
-      : { ...state, focus: 'history', change: 0, scroll: 0, compared: undefined },
-  '[': (state) => stepped(state, 1),
-  ']': (state) => stepped(state, -1),
+    selectedKey(state) === undefined
+      ? withMessage(state, 'Levels have no history: choose a key')
+      : { ...state, focus: 'history', selectedRevision: 0, scroll: 0, comparedMoment: undefined },
+  '[': (state) => stepThroughHistory(state, 1),
+  ']': (state) => stepThroughHistory(state, -1),
   D: (state) => {
-    if (state.compared !== undefined) return { ...state, compared: undefined }
-    return chosenKey(state) === undefined
-      ? said(state, 'Choose a key to compare')
-      : asking(state, inputOf('compare', String(Math.max(1, state.revision - 1))))
+    if (state.comparedMoment !== undefined) return { ...state, comparedMoment: undefined }
+    return selectedKey(state) === undefined
+      ? withMessage(state, 'Choose a key to compare')
+      : withPrompt(state, createPrompt('compare', String(Math.max(1, state.revision - 1))))
   },
   y: (state) => {
-    const { answer } = chosenValue(state)
-    if (answer === undefined || answer.isCovered) return said(state, 'There is no value to copy')
-    return [said(state, 'Copied the value'), { do: 'copy', text: answer.stored }]
+    const { result } = selectedValue(state)
+    if (result === undefined || result.isMasked)
+      return withMessage(state, 'There is no value to copy')
+    return [withMessage(state, 'Copied the value'), { do: 'copy', text: result.stored }]
   },
   Y: (state) => {
-    const name = chosen(state)
-    return name === undefined
+    const entry = selectedEntry(state)
+    return entry === undefined
       ? state
-      : [said(state, 'Copied the key'), { do: 'copy', text: name.path }]
+      : [withMessage(state, 'Copied the key'), { do: 'copy', text: entry.path }]
   },
-  s: (state) => ({ ...state, uncovered: chosenKey(state) }),
-  e: changing(editing),
-  n: changing((state) => asking(state, inputOf('newKey', state.prefix))),
-  d: changing((state) => {
-    const name = chosen(state)
-    if (name === undefined) return state
-    const { path, isLevel } = name
+  s: (state) => ({ ...state, revealedKey: selectedKey(state) }),
+  e: ifWritable(editSelection),
+  n: ifWritable((state) => withPrompt(state, createPrompt('newKey', state.prefix))),
+  d: ifWritable((state) => {
+    const entry = selectedEntry(state)
+    if (entry === undefined) return state
+    const { path, isDirectory } = entry
     return [
       state,
       {
         do: 'plan',
-        intent: isLevel ? { what: 'deleteLevel', prefix: path } : { what: 'delete', key: path },
+        intent: isDirectory ? { what: 'deleteLevel', prefix: path } : { what: 'delete', key: path },
       },
     ]
   }),
-  u: changing((state) => {
-    const [last] = state.writes
-    if (last === undefined) return said(state, 'Nothing was changed here')
-    return [state, { do: 'plan', intent: { what: 'undo', write: last.id } }]
+  u: ifWritable((state) => {
+    const [lastWrite] = state.writes
+    if (lastWrite === undefined) return withMessage(state, 'Nothing was changed here')
+    return [state, { do: 'plan', intent: { what: 'undo', write: lastWrite.id } }]
   }),
-  b: changing(puttingBack),
+  b: ifWritable(restoreSelection),
 }
 
-const said = (state: State, message: string): State => ({ ...state, message })
+const withMessage = (state: State, message: string): State => ({ ...state, message })
 
-const asking = (state: State, input: Input): State => ({ ...state, view: 'keys', input })
+const withPrompt = (state: State, input: Prompt): State => ({ ...state, view: 'keys', input })
 
-const viewed = (state: State, view: State['view']): State => ({ ...state, view, scroll: 0 })
+const withView = (state: State, view: State['view']): State => ({ ...state, view, scroll: 0 })
 
-const chosenValue = (state: State) => {
-  const key = chosenKey(state) ?? ''
-  return answerTo(state, 'value', { key, at: state.at, isUncovered: state.uncovered === key })
+const selectedValue = (state: State) => {
+  const key = selectedKey(state) ?? ''
+  return cachedResult(state, 'value', { key, at: state.at, isRevealed: state.revealedKey === key })
 }
 
 /** One step: the comparison, the pane, the search, the moment, the view. */
-function back(state: State): State {
-  if (state.view !== 'keys') return viewed(state, 'keys')
-  if (state.compared !== undefined) return { ...state, compared: undefined, scroll: 0 }
+function goBack(state: State): State {
+  if (state.view !== 'keys') return withView(state, 'keys')
+  if (state.comparedMoment !== undefined) return { ...state, comparedMoment: undefined, scroll: 0 }
   if (state.focus !== 'list') return { ...state, focus: 'list', scroll: 0 }
   if (state.search !== undefined) return withCursor({ ...state, search: undefined }, 0)
-  return state.at === undefined ? state : atMoment(state, undefined)
+  return state.at === undefined ? state : withMoment(state, undefined)
 }
 
-function into(state: State): State {
-  const name = chosen(state)
-  if (name === undefined || state.view !== 'keys') return state
-  if (!name.isLevel) return { ...state, focus: 'value', scroll: 0 }
-  return onLevel(state, name.path)
+function enterSelection(state: State): State {
+  const entry = selectedEntry(state)
+  if (entry === undefined || state.view !== 'keys') return state
+  if (!entry.isDirectory) return { ...state, focus: 'value', scroll: 0 }
+  return openDirectory(state, entry.path)
 }
 
-function out(state: State): State {
-  if (state.view !== 'keys') return viewed(state, 'keys')
+function leavePane(state: State): State {
+  if (state.view !== 'keys') return withView(state, 'keys')
   if (state.focus !== 'list') return { ...state, focus: 'list', scroll: 0 }
-  const name = chosen(state)
+  const entry = selectedEntry(state)
   // What was found is shown where it stands.
-  if (state.search !== undefined && name !== undefined) return toPath(state, name.path)
-  return state.prefix === '' ? state : onLevel(state, above(state.prefix), state.prefix)
+  if (state.search !== undefined && entry !== undefined) return goToPath(state, entry.path)
+  return state.prefix === ''
+    ? state
+    : openDirectory(state, parentDirectory(state.prefix), state.prefix)
 }
 
 /** What was read before is there at once, and read again if it has changed. */
-function onLevel(state: State, prefix: string, wanted?: string): State {
-  const { answer } = answerTo(state, 'names', { prefix, after: undefined, at: state.at })
-  const names = answer?.names ?? []
-  const found = names.findIndex(({ path }) => path === wanted)
-  const isRead = answer !== undefined && (wanted === undefined || found >= 0)
-  const known = { names, after: undefined, hasMore: answer?.hasMore ?? false, isRead }
-  const list = isRead ? known : unread(wanted)
+function openDirectory(state: State, prefix: string, targetPath?: string): State {
+  const { result } = cachedResult(state, 'names', { prefix, after: undefined, at: state.at })
+  const names = result?.names ?? []
+  const targetIndex = names.findIndex(({ path }) => path === targetPath)
+  const isLoaded = result !== undefined && (targetPath === undefined || targetIndex >= 0)
+  const cachedList = { names, after: undefined, hasMore: result?.hasMore ?? false, isLoaded }
+  const list = isLoaded ? cachedList : unloadedList(targetPath)
   const next: State = { ...state, prefix, list, search: undefined, focus: 'list' }
-  return withCursor({ ...next, cursor: { at: -1, top: 0 } }, Math.max(0, found))
+  return withCursor({ ...next, cursor: { index: -1, top: 0 } }, Math.max(0, targetIndex))
 }
 
-const toPath = (state: State, path: string): State => onLevel(state, above(path), path)
+const goToPath = (state: State, path: string): State =>
+  openDirectory(state, parentDirectory(path), path)
 
-const atMoment = (state: State, moment: Moment): State => {
-  const wanted = chosen(state)?.path
-  return { ...state, at: moment, list: unread(wanted), focus: 'list', compared: undefined }
+const withMoment = (state: State, moment: Moment): State => {
+  const targetPath = selectedEntry(state)?.path
+  return {
+    ...state,
+    at: moment,
+    list: unloadedList(targetPath),
+    focus: 'list',
+    comparedMoment: undefined,
+  }
 }
 
 /** From the list into the changes, and on. */
-function stepped(state: State, by: number): State {
-  if (chosenKey(state) === undefined) return state
-  if (state.focus !== 'history') return { ...state, focus: 'history', change: 0, scroll: 0 }
-  return changeBy(state, by)
+function stepThroughHistory(state: State, step: number): State {
+  if (selectedKey(state) === undefined) return state
+  if (state.focus !== 'history')
+    return { ...state, focus: 'history', selectedRevision: 0, scroll: 0 }
+  return moveChangeSelection(state, step)
 }
 
-function changing(work: (state: State) => Next): (state: State) => Next {
+function ifWritable(action: (state: State) => Transition): (state: State) => Transition {
   return (state) => {
-    const { start, view } = state
+    const { sessionInfo, view } = state
     if (view !== 'keys') return state
-    if (start.refusal !== undefined) return said(state, start.refusal)
-    if (start.canWrite) return work(state)
-    const other = 'You can only change the cluster that this screen was started for'
-    return said(state, start.kind === 'cluster' ? other : 'Only a cluster can be changed')
+    if (sessionInfo.refusal !== undefined) return withMessage(state, sessionInfo.refusal)
+    if (sessionInfo.canWrite) return action(state)
+    const otherClusterMessage = 'You can only change the cluster that this screen was started for'
+    return withMessage(
+      state,
+      sessionInfo.kind === 'cluster' ? otherClusterMessage : 'Only a cluster can be changed',
+    )
   }
 }
 
-const isPast = 'This is the past: Esc returns to now, b puts back what is shown'
+const pastRevisionMessage = 'This is the past: Esc returns to now, b puts back what is shown'
 
-function editing(state: State): Next {
-  if (state.at !== undefined) return said(state, isPast)
-  const { answer } = chosenValue(state)
-  if (answer === undefined) return said(state, 'Choose a key to edit')
-  const { key, stored: value, revision, isText, isCovered, managedBy } = answer
-  if (managedBy !== undefined) return said(state, `An object of Kubernetes: ${managedBy}`)
-  if (isCovered) return said(state, 'This is a secret: s shows it')
-  if (!isText) return said(state, 'An editor would change this value, because it is not text')
+function editSelection(state: State): Transition {
+  if (state.at !== undefined) return withMessage(state, pastRevisionMessage)
+  const { result } = selectedValue(state)
+  if (result === undefined) return withMessage(state, 'Choose a key to edit')
+  const { key, stored: value, revision, isText, isMasked, managedBy } = result
+  if (managedBy !== undefined) return withMessage(state, `An object of Kubernetes: ${managedBy}`)
+  if (isMasked) return withMessage(state, 'This is a secret: s shows it')
+  if (!isText)
+    return withMessage(state, 'An editor would change this value, because it is not text')
   return [state, { do: 'edit', key, value, revision }]
 }
 
-function puttingBack(state: State): Next {
-  const name = chosen(state)
-  const change = state.focus === 'history' ? chosenChange(state) : undefined
-  const moment = change === undefined ? (state.compared ?? state.at) : String(change.to)
-  if (name === undefined || moment === undefined) {
-    return said(state, 'First choose what to put back: h for a change, @ for a moment')
+function restoreSelection(state: State): Transition {
+  const entry = selectedEntry(state)
+  const change = state.focus === 'history' ? selectedChange(state) : undefined
+  const moment = change === undefined ? (state.comparedMoment ?? state.at) : String(change.to)
+  if (entry === undefined || moment === undefined) {
+    return withMessage(state, 'First choose what to put back: h for a change, @ for a moment')
   }
-  const { path, isLevel } = name
-  const which = isLevel ? { key: undefined, prefix: path } : { key: path, prefix: '' }
-  return [state, { do: 'plan', intent: { what: 'putBack', ...which, at: moment } }]
+  const { path, isDirectory } = entry
+  const target = isDirectory ? { key: undefined, prefix: path } : { key: path, prefix: '' }
+  return [state, { do: 'plan', intent: { what: 'putBack', ...target, at: moment } }]
 }
 
-function typed(state: State, input: Input, key: string): Next {
+function handlePromptKey(state: State, input: Prompt, key: string): Transition {
   if (key === 'escape') return { ...state, input: undefined }
-  if (key === 'enter') return entered({ ...state, input: undefined }, input)
-  const next = edited(input, key)
+  if (key === 'enter') return submitPrompt({ ...state, input: undefined }, input)
+  const next = applyEditingKey(input, key)
   if (next !== undefined) return { ...state, input: next }
   // The names of other keys are longer than one character.
-  return [...key].length === 1 ? inputWith(state, input, key) : state
+  return [...key].length === 1 ? insertText(state, input, key) : state
 }
 
-function entered(state: State, { what, text, key }: Input): Next {
+function submitPrompt(state: State, { what, text, key }: Prompt): Transition {
   switch (what) {
     case 'find':
-      return found(state, text)
+      return submitSearch(state, text)
     case 'moment': {
       const moment = text.trim().replace(/^@/, '')
-      return atMoment(state, moment === '' || moment === 'now' ? undefined : moment)
+      return withMoment(state, moment === '' || moment === 'now' ? undefined : moment)
     }
     case 'compare':
-      return { ...state, compared: text.trim().replace(/^@/, ''), scroll: 0, focus: 'list' }
+      return { ...state, comparedMoment: text.trim().replace(/^@/, ''), scroll: 0, focus: 'list' }
     case 'newKey':
-      if (text === '') return said(state, 'A key needs a name')
-      return { ...state, input: inputOf('newValue', '', text) }
+      if (text === '') return withMessage(state, 'A key needs a name')
+      return { ...state, input: createPrompt('newValue', '', text) }
     case 'newValue':
       return [
         state,
@@ -316,10 +362,11 @@ function entered(state: State, { what, text, key }: Input): Next {
   }
 }
 
-function found(state: State, text: string): State {
+function submitSearch(state: State, text: string): State {
   if (text === '') return { ...state, search: undefined }
   // Keys mostly begin with a slash, and words that somebody looks for do not.
-  if (text.startsWith('/')) return text.endsWith('/') ? onLevel(state, text) : toPath(state, text)
-  const search = { text, rows: [], lookedAt: 0, isDone: false }
+  if (text.startsWith('/'))
+    return text.endsWith('/') ? openDirectory(state, text) : goToPath(state, text)
+  const search = { text, rows: [], scannedCount: 0, isDone: false }
   return withCursor({ ...state, search, focus: 'list' }, 0)
 }

@@ -5,40 +5,54 @@
 //     ───────────────────┴──────────────────────────
 //     tsctl get /app/mode                                         what does the same
 //     / find   e edit   …                                         keys, a question, what is typed
-import type { Size } from './state.js'
+import type { TerminalSize } from './state.js'
 
 export interface Layout {
   /** Lines of the panes. */
   readonly height: number
   readonly listColumns: number
   /** The first column of the value, from zero. */
-  readonly valueAt: number
+  readonly valueStartColumn: number
   readonly valueColumns: number
   /** Both panes are there at once. */
   readonly isSplit: boolean
 }
 
 /** Of a screen with both panes. */
-const columnsMin = 80
+const minSplitColumns = 80
 
-const linesAround = 4
+const headerAndFooterLines = 4
 
-export function layoutOf({ columns, rows }: Size): Layout {
-  const height = Math.max(1, rows - linesAround)
-  if (columns < columnsMin) {
-    return { height, listColumns: columns, valueAt: 0, valueColumns: columns, isSplit: false }
+export function computeLayout({ columns, rows }: TerminalSize): Layout {
+  const height = Math.max(1, rows - headerAndFooterLines)
+  if (columns < minSplitColumns) {
+    return {
+      height,
+      listColumns: columns,
+      valueStartColumn: 0,
+      valueColumns: columns,
+      isSplit: false,
+    }
   }
   const listColumns = Math.min(72, Math.floor(columns * 0.4))
-  const valueAt = listColumns + 2
-  return { height, listColumns, valueAt, valueColumns: columns - valueAt, isSplit: true }
+  const valueStartColumn = listColumns + 2
+  return {
+    height,
+    listColumns,
+    valueStartColumn,
+    valueColumns: columns - valueStartColumn,
+    isSplit: true,
+  }
 }
 
 /** Lines of the value pane that the changes take: at most a third, more for who reads them. */
-export function historyHeight(height: number, changes: number, isRead: boolean): number {
-  const most = Math.max(2, Math.floor(isRead ? height / 2 : height / 3))
-  return changes === 0 ? 0 : Math.min(changes + 1, most)
+export function historyHeight(height: number, changeCount: number, isFocused: boolean): number {
+  const maxLines = Math.max(2, Math.floor(isFocused ? height / 2 : height / 3))
+  return changeCount === 0 ? 0 : Math.min(changeCount + 1, maxLines)
 }
 
 /** The first line on the screen, so that the cursor is on it and nothing moves without need. */
-export const topFor = ({ at, top }: { at: number; top: number }, height: number): number =>
-  Math.max(0, Math.min(at, Math.max(top, at - height + 1)))
+export const scrollTopFor = (
+  { index, top }: { index: number; top: number },
+  height: number,
+): number => Math.max(0, Math.min(index, Math.max(top, index - height + 1)))

@@ -1,70 +1,73 @@
 // list-pane.ts: the names on a level, or what a search has found: how many keys are below a name,
 // and how the value of a key begins.
-import type { Name, Row } from '../model/protocol.js'
-import { counted, number } from '../model/shown.js'
-import { groupAt } from './needs.js'
-import { oneLine, padded, type Spans, shortTo } from './spans.js'
-import { answerTo, listed, type State } from './state.js'
 
-interface Pane {
+import { formatCount, formatNumber } from '../model/format.js'
+import type { DirectoryEntry, Row } from '../model/protocol.js'
+import { groupAt } from './queries.js'
+import { escapeToOneLine, fitToWidth, type StyledLine, truncateToWidth } from './spans.js'
+import { cachedResult, listedEntries, type State } from './state.js'
+
+interface PaneSize {
   readonly columns: number
   readonly height: number
 }
 
-export function listPane(state: State, { columns, height }: Pane): Spans[] {
+export function renderListPane(state: State, { columns, height }: PaneSize): StyledLine[] {
   const { search, cursor, list, prefix, focus } = state
-  const names = listed(state).slice(cursor.top, cursor.top + height)
-  if (names.length === 0) return [[' ', ['faint', emptiness(state)]]]
-  const from = search === undefined ? prefix.length : 0
-  const shown = names.map(({ path }) => oneLine(path.slice(from)))
-  const widest = Math.max(...shown.map((name) => name.length))
+  const names = listedEntries(state).slice(cursor.top, cursor.top + height)
+  if (names.length === 0) return [[' ', ['faint', emptyMessage(state)]]]
+  const nameOffset = search === undefined ? prefix.length : 0
+  const labels = names.map(({ path }) => escapeToOneLine(path.slice(nameOffset)))
+  const widest = Math.max(...labels.map((name) => name.length))
   const nameColumns = Math.min(widest, Math.max(12, Math.floor(columns * 0.6)))
-  const lines = names.map((name, at): Spans => {
-    const index = cursor.top + at
-    const isChosen = index === cursor.at
-    const text = padded(shown[at] ?? '', nameColumns)
-    const room = columns - nameColumns - 5
-    const glance = shortTo(glanceOf(state, name, index), room)
-    const mark = isChosen ? '▸ ' : '  '
-    if (isChosen && focus === 'list') {
-      return [['chosen', padded(`${mark}${text}  ${glance}`, columns)]]
+  const lines = names.map((name, row): StyledLine => {
+    const index = cursor.top + row
+    const isSelected = index === cursor.index
+    const text = fitToWidth(labels[row] ?? '', nameColumns)
+    const summaryColumns = columns - nameColumns - 5
+    const summary = truncateToWidth(entrySummary(state, name, index), summaryColumns)
+    const cursorMark = isSelected ? '▸ ' : '  '
+    if (isSelected && focus === 'list') {
+      return [['chosen', fitToWidth(`${cursorMark}${text}  ${summary}`, columns)]]
     }
-    return [mark, name.isLevel ? ['door', text] : text, '  ', ['faint', glance]]
+    return [cursorMark, name.isDirectory ? ['door', text] : text, '  ', ['faint', summary]]
   })
-  const isEnd = cursor.top + names.length >= list.names.length
-  if (search === undefined && list.hasMore && isEnd && names.length < height) {
+  const isAtEnd = cursor.top + names.length >= list.names.length
+  if (search === undefined && list.hasMore && isAtEnd && names.length < height) {
     lines.push([['faint', '  … more: / finds them']])
   }
   return lines
 }
 
-function emptiness({ search, list, start, at, prefix }: State): string {
+function emptyMessage({ search, list, sessionInfo, at, prefix }: State): string {
   if (search !== undefined) {
-    const { lookedAt, isDone } = search
-    const below = prefix === '' ? '' : ` below ${prefix}`
+    const { scannedCount, isDone } = search
+    const scopeText = prefix === '' ? '' : ` below ${prefix}`
     return isDone
-      ? `Not found in ${counted(lookedAt, 'key')}${below}`
-      : `Looked at ${number(lookedAt)}…`
+      ? `Not found in ${formatCount(scannedCount, 'key')}${scopeText}`
+      : `Looked at ${formatNumber(scannedCount)}…`
   }
   if (list.problem !== undefined) return list.problem
-  if (!list.isRead) return 'Reading…'
-  return start.canWrite && at === undefined ? 'No keys here: press n to create one' : 'No keys here'
+  if (!list.isLoaded) return 'Reading…'
+  return sessionInfo.canWrite && at === undefined
+    ? 'No keys here: press n to create one'
+    : 'No keys here'
 }
 
-function glanceOf(state: State, { path, isLevel }: Name, index: number): string {
+function entrySummary(state: State, { path, isDirectory }: DirectoryEntry, index: number): string {
   const { search, at } = state
-  if (search !== undefined) return previewOf(search.rows[index])
-  const { levels, keys } = groupAt(state.list.names, index)
-  if (isLevel) {
-    const { answer } = answerTo(state, 'counts', { prefixes: levels, at })
-    const count = answer?.counts[levels.indexOf(path)]
-    return count === undefined ? '…' : counted(count, 'key')
+  if (search !== undefined) return formatPreview(search.rows[index])
+  const { directories, keys } = groupAt(state.list.names, index)
+  if (isDirectory) {
+    const { result } = cachedResult(state, 'counts', { prefixes: directories, at })
+    const count = result?.counts[directories.indexOf(path)]
+    return count === undefined ? '…' : formatCount(count, 'key')
   }
-  const { answer } = answerTo(state, 'previews', { keys, at })
-  return previewOf(answer?.rows[keys.indexOf(path)])
+  const { result } = cachedResult(state, 'previews', { keys, at })
+  return formatPreview(result?.rows[keys.indexOf(path)])
 }
 
-function previewOf(row: Row | null | undefined): string {
-  const { text = '', isNote } = row?.value ?? {}
-  return isNote ? `(${text})` : text
+function formatPreview(row: Row | null | undefined): string {
+  const { text = '', isDescription } = row?.value ?? {}
+  return isDescription ? `(${text})` : text
 }

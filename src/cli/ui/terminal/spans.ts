@@ -1,50 +1,57 @@
 // spans.ts: a line of the screen before it is painted: texts, some of them with a colour. Widths
 // are those of a terminal, where a character may take two columns or none.
-import type { Ink, Paint } from '../../output/ink.js'
-import { cutTo, textWidth } from '../../output/text-width.js'
-import { visible } from '../model/shown.js'
+import type { Paint, TextStyle } from '../../output/colors.js'
+import { textWidth, truncateText } from '../../output/text-width.js'
+import { escapeInvisible } from '../model/format.js'
 
-export type Span = string | readonly [ink: Ink, text: string]
+export type Span = string | readonly [ink: TextStyle, text: string]
 
-export type Spans = readonly Span[]
+export type StyledLine = readonly Span[]
 
 /** On one line: nothing that users have stored may move the cursor. */
-export const oneLine = (text: string): string =>
-  visible(text).replaceAll('\n', '\\n').replaceAll('\t', '  ')
+export const escapeToOneLine = (text: string): string =>
+  escapeInvisible(text).replaceAll('\n', '\\n').replaceAll('\t', '  ')
 
-const textOf = (span: Span): string => oneLine(typeof span === 'string' ? span : span[1])
+const spanText = (span: Span): string => escapeToOneLine(typeof span === 'string' ? span : span[1])
 
-export const widthOf = (line: Spans): number =>
-  line.reduce((width, span) => width + textWidth(textOf(span)), 0)
+export const lineWidth = (line: StyledLine): number =>
+  line.reduce((width, span) => width + textWidth(spanText(span)), 0)
 
 /** Painted, and cut off where it would be too wide. */
-export function painted(line: Spans, columns: number, paint: Paint): string {
-  let room = columns
+export function renderLine(line: StyledLine, columns: number, paint: Paint): string {
+  let freeColumns = columns
   let text = ''
   for (const span of line) {
-    if (room <= 0) break
-    const shown = shortTo(textOf(span), room)
-    text += typeof span === 'string' ? shown : paint(span[0], shown)
-    room -= textWidth(shown)
+    if (freeColumns <= 0) break
+    const visibleText = truncateToWidth(spanText(span), freeColumns)
+    text += typeof span === 'string' ? visibleText : paint(span[0], visibleText)
+    freeColumns -= textWidth(visibleText)
   }
   return text
 }
 
 /** Values can be long, and only their beginning is looked at. */
-export function shortTo(text: string, columns: number): string {
+export function truncateToWidth(text: string, columns: number): string {
   if (columns <= 0) return ''
-  const short = cutTo(text.length > 4 * columns ? text.slice(0, 4 * columns) : text, columns)
+  const truncated = truncateText(
+    text.length > 4 * columns ? text.slice(0, 4 * columns) : text,
+    columns,
+  )
   // Beside the sign for more there may be no room for even one character.
-  return textWidth(short) <= columns ? short : '…'
+  return textWidth(truncated) <= columns ? truncated : '…'
 }
 
-export function padded(text: string, columns: number): string {
-  const short = shortTo(oneLine(text), columns)
-  return short + ' '.repeat(Math.max(0, columns - textWidth(short)))
+export function fitToWidth(text: string, columns: number): string {
+  const truncated = truncateToWidth(escapeToOneLine(text), columns)
+  return truncated + ' '.repeat(Math.max(0, columns - textWidth(truncated)))
 }
 
 /** The second text ends at the right edge, if both fit. */
-export function spread(left: Spans, right: Spans, columns: number): Spans {
-  const room = columns - widthOf(left) - widthOf(right)
-  return room < 1 ? left : [...left, ' '.repeat(room), ...right]
+export function alignLeftAndRight(
+  left: StyledLine,
+  right: StyledLine,
+  columns: number,
+): StyledLine {
+  const freeColumns = columns - lineWidth(left) - lineWidth(right)
+  return freeColumns < 1 ? left : [...left, ' '.repeat(freeColumns), ...right]
 }

@@ -1,25 +1,34 @@
 // state.ts: everything that the screen in the terminal is about: where somebody is, what was typed,
 // and what the source has answered. update.ts makes the next state, needs.ts says what is still to
 // be asked, view.ts draws. None of them does anything else.
-import type { Moment, Name, Plan, Questions, Row, Start, Written } from '../model/protocol.js'
-import type { Looking } from '../model/same-command.js'
 
-export interface Size {
+import type { ViewLocation } from '../model/equivalent-command.js'
+import type {
+  DirectoryEntry,
+  Methods,
+  Moment,
+  Plan,
+  Row,
+  SessionInfo,
+  WriteResult,
+} from '../model/protocol.js'
+
+export interface TerminalSize {
   readonly columns: number
   readonly rows: number
 }
 
 export interface State {
-  readonly start: Start
-  readonly size: Size
+  readonly sessionInfo: SessionInfo
+  readonly size: TerminalSize
   /** Milliseconds since 1970. */
   readonly now: number
   readonly revision: number
-  readonly view: Looking['view']
+  readonly view: ViewLocation['view']
   /** The level: a prefix that ends with the separator; empty: all keys. */
   readonly prefix: string
   readonly at: Moment
-  readonly list: List
+  readonly list: EntryList
   /** Takes the place of the level. */
   readonly search: Search | undefined
   readonly cursor: Cursor
@@ -28,127 +37,149 @@ export interface State {
   /** Lines of the value, or of another view, that are above the screen. */
   readonly scroll: number
   /** The revision of the change that is looked at; 0: the newest. */
-  readonly change: number
+  readonly selectedRevision: number
   /** The moment that the value is compared with. */
-  readonly compared: string | undefined
+  readonly comparedMoment: string | undefined
   /** The secret that is shown. */
-  readonly uncovered: string | undefined
-  readonly input: Input | undefined
+  readonly revealedKey: string | undefined
+  readonly input: Prompt | undefined
   /** Waits for a yes. */
   readonly plan: Plan | undefined
   /** What was written from here, the last one first. */
-  readonly writes: readonly Written[]
-  readonly answers: ReadonlyMap<string, Answered>
+  readonly writes: readonly WriteResult[]
+  readonly results: ReadonlyMap<string, CachedResult>
   /** Until the next key. */
   readonly message: string | undefined
-  readonly isHelp: boolean
+  readonly isHelpOpen: boolean
   /** The line that is chosen where clusters and backups are listed; undefined: they are not. */
-  readonly source: number | undefined
+  readonly sourceCursor: number | undefined
 }
 
 /** Names on the level, as far as they were read. */
-export interface List {
-  readonly names: readonly Name[]
+export interface EntryList {
+  readonly names: readonly DirectoryEntry[]
   /** Where the first page began; undefined: with the level. */
   readonly after: string | undefined
   readonly hasMore: boolean
   /** Undefined: still to be read. The old names stay until the new ones are there. */
-  readonly isRead: boolean
+  readonly isLoaded: boolean
   readonly problem?: string | undefined
   /** The last names are to be read, and the cursor goes to the very last one. */
-  readonly isToEnd?: boolean
+  readonly shouldJumpToEnd?: boolean
   /** Where the cursor goes once it is there. */
-  readonly wanted?: string | undefined
+  readonly targetPath?: string | undefined
 }
 
 export interface Search {
   readonly text: string
   readonly rows: readonly Row[]
-  readonly lookedAt: number
+  readonly scannedCount: number
   readonly isDone: boolean
 }
 
 export interface Cursor {
   /** In what is listed. */
-  readonly at: number
+  readonly index: number
   /** The first one on the screen. */
   readonly top: number
 }
 
-export interface Input {
+export interface Prompt {
   readonly what: 'find' | 'moment' | 'compare' | 'newKey' | 'newValue'
   readonly text: string
   /** Characters in front of the cursor. */
-  readonly at: number
+  readonly caret: number
   /** The key that a new value is for. */
   readonly key?: string
 }
 
 /** Questions whose answers are drawn; the others are asked once, by an action. */
-export type Drawn =
+export type QueryMethod =
   | ('names' | 'counts' | 'previews' | 'value' | 'history' | 'difference')
   | ('space' | 'cluster' | 'findings' | 'access' | 'sources')
 
-export type Need = {
-  readonly [Q in Drawn]: { readonly question: Q; readonly ask: Questions[Q]['ask'] }
-}[Drawn]
+export type Query = {
+  readonly [Q in QueryMethod]: { readonly method: Q; readonly params: Methods[Q]['params'] }
+}[QueryMethod]
 
-export interface Answered {
-  readonly need: Need
-  readonly answer?: unknown
+export interface CachedResult {
+  readonly query: Query
+  readonly result?: unknown
   readonly problem?: string
   /** Asked again without anybody's doing, the problem may be gone. */
-  readonly isPassing?: boolean
+  readonly isTransient?: boolean
   /** It is drawn until the next answer is there. */
   readonly isStale: boolean
   /** The newest one that was known when it came. */
   readonly revision: number
 }
 
-export const needKey = ({ question, ask }: Need): string => `${question} ${JSON.stringify(ask)}`
+export const queryKey = ({ method, params }: Query): string => `${method} ${JSON.stringify(params)}`
 
-export function answerTo<Q extends Drawn>(
-  { answers }: Pick<State, 'answers'>,
-  question: Q,
-  ask: Questions[Q]['ask'],
-): { readonly answer?: Questions[Q]['answer']; readonly problem?: string } {
+export function cachedResult<Q extends QueryMethod>(
+  { results }: Pick<State, 'results'>,
+  method: Q,
+  params: Methods[Q]['params'],
+): { readonly result?: Methods[Q]['result']; readonly problem?: string } {
   // The question is a part of the name, so the answer is one to it.
-  const found = answers.get(needKey({ question, ask } as Need))
-  return (found ?? {}) as { answer?: Questions[Q]['answer']; problem?: string }
+  const cached = results.get(queryKey({ method, params } as Query))
+  return (cached ?? {}) as { result?: Methods[Q]['result']; problem?: string }
 }
 
-export function beginning(start: Start, size: Size, now: number): State {
-  const { prefix, key, revision, at } = start
+export function initialState(sessionInfo: SessionInfo, size: TerminalSize, now: number): State {
+  const { prefix, key, revision, at } = sessionInfo
   return {
-    ...{ start, size, now, revision, prefix, view: 'keys', at },
-    ...{ list: unread(key), search: undefined, cursor: { at: 0, top: 0 }, focus: 'list' },
-    ...{ scroll: 0, change: 0, compared: undefined, uncovered: undefined },
-    ...{ input: undefined, plan: undefined, writes: start.writes, answers: new Map() },
-    ...{ message: undefined, isHelp: false, source: undefined },
+    sessionInfo,
+    size,
+    now,
+    revision,
+    prefix,
+    view: 'keys',
+    at,
+    list: unloadedList(key),
+    search: undefined,
+    cursor: { index: 0, top: 0 },
+    focus: 'list',
+    scroll: 0,
+    selectedRevision: 0,
+    comparedMoment: undefined,
+    revealedKey: undefined,
+    input: undefined,
+    plan: undefined,
+    writes: sessionInfo.writes,
+    results: new Map(),
+    message: undefined,
+    isHelpOpen: false,
+    sourceCursor: undefined,
   }
 }
 
 /** A level of which nothing was read yet. */
-export const unread = (wanted?: string): List => ({
-  ...{ names: [], after: undefined, hasMore: false, isRead: false, wanted },
+export const unloadedList = (targetPath?: string): EntryList => ({
+  names: [],
+  after: undefined,
+  hasMore: false,
+  isLoaded: false,
+  targetPath,
 })
 
 /** What is listed: the level, or what a search has found. */
-export const listed = ({ search, list }: State): readonly Name[] =>
-  search === undefined ? list.names : foundNames(search)
+export const listedEntries = ({ search, list }: State): readonly DirectoryEntry[] =>
+  search === undefined ? list.names : searchEntries(search)
 
-const foundNames = ({ rows }: Search): readonly Name[] => {
-  const known = namesOfRows.get(rows)
-  const names = known ?? rows.map(({ key }) => ({ path: key, isLevel: false }))
-  namesOfRows.set(rows, names)
+const searchEntries = ({ rows }: Search): readonly DirectoryEntry[] => {
+  const cachedEntries = entriesByRows.get(rows)
+  const names = cachedEntries ?? rows.map(({ key }) => ({ path: key, isDirectory: false }))
+  entriesByRows.set(rows, names)
   return names
 }
-const namesOfRows = new WeakMap<readonly Row[], readonly Name[]>()
+const entriesByRows = new WeakMap<readonly Row[], readonly DirectoryEntry[]>()
 
-export const chosen = (state: State): Name | undefined => listed(state)[state.cursor.at]
+export const selectedEntry = (state: State): DirectoryEntry | undefined =>
+  listedEntries(state)[state.cursor.index]
 
 /** The key under the cursor. */
-export function chosenKey(state: State): string | undefined {
-  const name = chosen(state)
-  return name === undefined || name.isLevel ? undefined : name.path
+export function selectedKey(state: State): string | undefined {
+  const entry = selectedEntry(state)
+  return entry === undefined || entry.isDirectory ? undefined : entry.path
 }

@@ -1,55 +1,64 @@
 // terminal.ts: the terminal while a screen is on it. It is always given back as it was: at the end,
 // for an editor, for Ctrl-Z. Only what has changed is written.
-import { reportsOff, reportsOn } from './keyboard.js'
-import type { Drawing, Piece } from './view.js'
+import { disableInputReports, enableInputReports } from './input-decoder.js'
+import type { Frame, LineSegment } from './view.js'
 
 /** What a screen needs of standard input. */
-export type Keyboard = Pick<NodeJS.ReadableStream, 'on' | 'once' | 'off' | 'pause' | 'resume'> & {
+export type KeyboardStream = Pick<
+  NodeJS.ReadableStream,
+  'on' | 'once' | 'off' | 'pause' | 'resume'
+> & {
   setRawMode?(isRaw: boolean): unknown
 }
 
-const [screenOn, screenOff] = ['\x1b[?1049h\x1b[?25l', '\x1b[?25h\x1b[?1049l']
+const [enterAlternateScreen, leaveAlternateScreen] = [
+  '\x1b[?1049h\x1b[?25l',
+  '\x1b[?25h\x1b[?1049l',
+]
 
 export class Terminal {
-  readonly #keyboard: Keyboard
+  readonly #keyboard: KeyboardStream
   readonly #write: (text: string) => void
   /** What stands on each line; undefined: nobody knows. */
-  #shown: readonly (readonly Piece[])[] = []
+  #displayedLines: readonly (readonly LineSegment[])[] = []
 
-  #isTaken = false
+  #isAcquired = false
 
-  constructor(keyboard: Keyboard, write: (text: string) => void) {
+  constructor(keyboard: KeyboardStream, write: (text: string) => void) {
     this.#keyboard = keyboard
     this.#write = write
   }
 
-  take(): void {
-    this.#isTaken = true
+  acquire(): void {
+    this.#isAcquired = true
     this.#keyboard.setRawMode?.(true)
     this.#keyboard.resume()
-    this.#write(screenOn + reportsOn)
-    this.forget()
+    this.#write(enterAlternateScreen + enableInputReports)
+    this.clear()
   }
 
   /** Once: the second time the cursor would go back to where it was then. */
-  giveBack(): void {
-    if (!this.#isTaken) return
-    this.#isTaken = false
-    this.#write(reportsOff + screenOff)
+  release(): void {
+    if (!this.#isAcquired) return
+    this.#isAcquired = false
+    this.#write(disableInputReports + leaveAlternateScreen)
     this.#keyboard.setRawMode?.(false)
     this.#keyboard.pause()
   }
 
   /** Everything is drawn anew. */
-  forget(): void {
-    this.#shown = []
+  clear(): void {
+    this.#displayedLines = []
     this.#write('\x1b[2J')
   }
 
-  draw({ lines, caret }: Drawing): void {
-    const text = lines.map((line, row) => changedPieces(line, this.#shown[row], row)).join('')
-    this.#shown = lines
-    const cursor = caret === undefined ? '\x1b[?25l' : `${place(caret.row, caret.column)}\x1b[?25h`
+  draw({ lines, caret }: Frame): void {
+    const text = lines
+      .map((line, row) => drawChangedSegments(line, this.#displayedLines[row], row))
+      .join('')
+    this.#displayedLines = lines
+    const cursor =
+      caret === undefined ? '\x1b[?25l' : `${moveCursorTo(caret.row, caret.column)}\x1b[?25h`
     if (text !== '' || caret !== undefined) this.#write(text + cursor)
   }
 
@@ -59,15 +68,20 @@ export class Terminal {
   }
 }
 
-const place = (row: number, column: number): string => `\x1b[${row + 1};${column + 1}H`
+const moveCursorTo = (row: number, column: number): string => `\x1b[${row + 1};${column + 1}H`
 
-function changedPieces(line: readonly Piece[], shown: readonly Piece[] | undefined, row: number) {
-  const pieces = line.map((piece, at) => {
-    const { column, columns, text } = piece
-    const old = shown?.[at]
-    const isSame = old?.column === column && old.columns === columns && old.text === text
+function drawChangedSegments(
+  line: readonly LineSegment[],
+  displayed: readonly LineSegment[] | undefined,
+  row: number,
+) {
+  const writes = line.map((segment, index) => {
+    const { column, columns, text } = segment
+    const previous = displayed?.[index]
+    const isSame =
+      previous?.column === column && previous.columns === columns && previous.text === text
     // Erased first, so that a short text needs no blanks behind it.
-    return isSame ? '' : `${place(row, column)}\x1b[${columns}X${text}`
+    return isSame ? '' : `${moveCursorTo(row, column)}\x1b[${columns}X${text}`
   })
-  return pieces.join('')
+  return writes.join('')
 }

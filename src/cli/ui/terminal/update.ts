@@ -1,11 +1,12 @@
 // update.ts: the next state, and what has to be done for it. Pure: a test is a list of events.
-import type { Found, News, Plan, Start, Written } from '../model/protocol.js'
-import { counted } from '../model/shown.js'
-import { keyPressed, type Next } from './actions.js'
-import { withAnswer, withCursor, withFailure, withNews, withTick } from './answers.js'
-import { layoutOf } from './layout.js'
-import { beginning, type Need, type Size, type State } from './state.js'
-import { inputWith } from './typing.js'
+
+import { formatCount } from '../model/format.js'
+import type { LiveUpdate, Plan, SearchBatch, SessionInfo, WriteResult } from '../model/protocol.js'
+import { handleKey, type Transition } from './actions.js'
+import { computeLayout } from './layout.js'
+import { insertText } from './prompt.js'
+import { withCursor, withFailure, withLiveUpdate, withResult, withTick } from './results.js'
+import { initialState, type Query, type State, type TerminalSize } from './state.js'
 
 export type Event =
   /** `j`, `down`, `ctrl-c`: a letter, or the name of the key. */
@@ -14,104 +15,110 @@ export type Event =
   /** A mouse button, from zero. */
   | { readonly what: 'click'; readonly column: number; readonly row: number }
   | { readonly what: 'wheel'; readonly column: number; readonly by: number }
-  | { readonly what: 'resized'; readonly size: Size }
+  | { readonly what: 'resized'; readonly size: TerminalSize }
   | { readonly what: 'tick'; readonly now: number }
-  | { readonly what: 'answered'; readonly need: Need; readonly answer: unknown }
+  | { readonly what: 'answered'; readonly query: Query; readonly result: unknown }
   | {
       readonly what: 'failed'
-      readonly need: Need
+      readonly query: Query
       readonly problem: string
-      readonly isPassing: boolean
+      readonly isTransient: boolean
     }
-  | { readonly what: 'news'; readonly news: News }
-  | { readonly what: 'found'; readonly text: string; readonly found: Found }
+  | { readonly what: 'news'; readonly liveUpdate: LiveUpdate }
+  | { readonly what: 'found'; readonly text: string; readonly found: SearchBatch }
   | { readonly what: 'planned'; readonly plan: Plan }
-  | { readonly what: 'written'; readonly written: Written }
-  | { readonly what: 'opened'; readonly start: Start }
+  | { readonly what: 'written'; readonly written: WriteResult }
+  | { readonly what: 'opened'; readonly sessionInfo: SessionInfo }
   | { readonly what: 'said'; readonly message: string }
 
-const linesOfWheel = 3
+const linesPerWheelStep = 3
 
-export function update(state: State, event: Event): Next {
+export function update(state: State, event: Event): Transition {
   switch (event.what) {
     case 'key':
-      return keyPressed({ ...state, message: undefined }, event.key)
+      return handleKey({ ...state, message: undefined }, event.key)
     case 'pasted':
       // Letters that were meant for another window must not act on anything.
-      return state.input === undefined ? state : inputWith(state, state.input, event.text)
+      return state.input === undefined ? state : insertText(state, state.input, event.text)
     case 'click':
-      return clicked(state, event)
+      return handleClick(state, event)
     case 'wheel':
-      return scrolled(state, event)
+      return handleWheel(state, event)
     case 'resized':
-      return withCursor({ ...state, size: event.size }, state.cursor.at)
+      return withCursor({ ...state, size: event.size }, state.cursor.index)
     case 'tick':
       return withTick(state, event.now)
     case 'answered':
-      return withAnswer(state, event.need, event.answer)
+      return withResult(state, event.query, event.result)
     case 'failed':
       return withFailure(state, event)
     case 'news':
-      return withNews(state, event.news)
+      return withLiveUpdate(state, event.liveUpdate)
     case 'found':
-      return withFound(state, event.text, event.found)
+      return withSearchBatch(state, event.text, event.found)
     case 'planned':
       // Whoever types something else by now would answer a question that they have not seen.
-      if (state.input !== undefined || state.isHelp) return state
+      if (state.input !== undefined || state.isHelpOpen) return state
       return { ...state, plan: event.plan, scroll: 0, message: undefined }
     case 'written':
-      return withWritten(state, event.written)
+      return withWriteResult(state, event.written)
     case 'opened':
-      return beginning(event.start, state.size, state.now)
+      return initialState(event.sessionInfo, state.size, state.now)
     case 'said':
       return { ...state, message: event.message }
   }
 }
 
-function clicked(state: State, { column, row }: { column: number; row: number }): Next {
-  const { isSplit, listColumns, height } = layoutOf(state.size)
+function handleClick(state: State, { column, row }: { column: number; row: number }): Transition {
+  const { isSplit, listColumns, height } = computeLayout(state.size)
   const isOnList =
     row > 0 && row <= height && (isSplit ? column < listColumns : state.focus === 'list')
   // Something else stands there, or somebody types.
-  const { view, plan, input, isHelp, source } = state
-  const isFree = plan === undefined && input === undefined && !isHelp && source === undefined
-  if (view !== 'keys' || !isFree || !isOnList) return state
-  const at = state.cursor.top + row - 1
+  const { view, plan, input, isHelpOpen, sourceCursor } = state
+  const isListActive =
+    plan === undefined && input === undefined && !isHelpOpen && sourceCursor === undefined
+  if (view !== 'keys' || !isListActive || !isOnList) return state
+  const index = state.cursor.top + row - 1
   // A second click goes on into it.
-  if (at === state.cursor.at) return keyPressed(state, 'enter')
-  return withCursor({ ...state, focus: 'list' }, at)
+  if (index === state.cursor.index) return handleKey(state, 'enter')
+  return withCursor({ ...state, focus: 'list' }, index)
 }
 
-function scrolled(state: State, { column, by }: { column: number; by: number }): State {
-  const { isSplit, listColumns } = layoutOf(state.size)
+function handleWheel(state: State, { column, by }: { column: number; by: number }): State {
+  const { isSplit, listColumns } = computeLayout(state.size)
   const isOnList = isSplit ? column < listColumns : state.focus === 'list'
-  const lines = by * linesOfWheel
+  const lines = by * linesPerWheelStep
   if (state.view === 'keys' && state.plan === undefined && isOnList) {
-    return withCursor(state, state.cursor.at + lines)
+    return withCursor(state, state.cursor.index + lines)
   }
   return { ...state, scroll: Math.max(0, state.scroll + lines) }
 }
 
-function withFound(state: State, text: string, { rows, lookedAt, isDone }: Found): State {
+function withSearchBatch(
+  state: State,
+  text: string,
+  { rows, scannedCount, isDone }: SearchBatch,
+): State {
   const { search } = state
   if (search === undefined || search.text !== text) return state
-  const all = rows.length === 0 ? search.rows : [...search.rows, ...rows]
-  return { ...state, search: { text, rows: all, lookedAt, isDone } }
+  const allRows = rows.length === 0 ? search.rows : [...search.rows, ...rows]
+  return { ...state, search: { text, rows: allRows, scannedCount, isDone } }
 }
 
-function withWritten(state: State, written: Written): State {
-  const { left, revision, title } = written
-  const count = written.written + written.deleted
-  const done =
+function withWriteResult(state: State, result: WriteResult): State {
+  const { skippedKeys, revision, title } = result
+  const count = result.undoableWrites + result.deleted
+  const outcome =
     count === 0 ? 'Nothing was written' : `${title}: done at revision ${revision}, u undoes it`
-  const stayed = left.map(({ key, why }) => `${key} ${whyLeft[why]}`)
-  const more = left.length > 1 ? ` and ${counted(left.length - 1, 'other key')}` : ''
-  const message = left.length === 0 ? done : `${done}; ${stayed[0]}${more}`
-  const writes = count === 0 ? state.writes : [written, ...state.writes]
+  const skippedTexts = skippedKeys.map(({ key, reason }) => `${key} ${skipReasons[reason]}`)
+  const othersText =
+    skippedKeys.length > 1 ? ` and ${formatCount(skippedKeys.length - 1, 'other key')}` : ''
+  const message = skippedKeys.length === 0 ? outcome : `${outcome}; ${skippedTexts[0]}${othersText}`
+  const writes = count === 0 ? state.writes : [result, ...state.writes]
   return { ...state, plan: undefined, writes, message, now: state.now }
 }
 
-const whyLeft = {
+const skipReasons = {
   changed: 'was changed by somebody else meanwhile and is kept',
   denied: 'stays: this user may not write it',
 }

@@ -1,150 +1,164 @@
 // value-pane.ts: what is under the cursor: a value with its history, two moments of it side by
 // side, or the names below a level.
-import { folded } from '../../output/text-width.js'
-import type { Change, Difference, History, Moment, Value } from '../model/protocol.js'
-import { clock, counted, number, size } from '../model/shown.js'
+import { wrapText } from '../../output/text-width.js'
+import { formatCount, formatNumber, formatSize, formatTime } from '../model/format.js'
+import type {
+  KeyChange,
+  KeyHistory,
+  Moment,
+  ValueComparison,
+  ValueDetails,
+} from '../model/protocol.js'
 import { historyHeight } from './layout.js'
-import { changeAt, comparedEnds } from './needs.js'
-import { oneLine, type Spans, spread } from './spans.js'
-import { answerTo, chosen, type State } from './state.js'
+import { selectedChangeBounds, selectedChangeIndex } from './queries.js'
+import { alignLeftAndRight, escapeToOneLine, type StyledLine } from './spans.js'
+import { cachedResult, type State, selectedEntry } from './state.js'
 
-interface Pane {
+interface PaneSize {
   readonly columns: number
   readonly height: number
 }
 
-export function valuePane(state: State, pane: Pane): Spans[] {
-  const name = chosen(state)
-  if (name === undefined) return []
-  const { path, isLevel } = name
-  return isLevel ? levelLines(state, path, pane) : keyLines(state, path, pane)
+export function renderValuePane(state: State, pane: PaneSize): StyledLine[] {
+  const entry = selectedEntry(state)
+  if (entry === undefined) return []
+  const { path, isDirectory } = entry
+  return isDirectory ? directoryLines(state, path, pane) : keyLines(state, path, pane)
 }
 
 /** Whole: it says what helps. */
-const problemLines = (problem: string, columns: number): Spans[] =>
-  folded(oneLine(problem), columns).map((line) => [['bad', line]])
+const problemLines = (problem: string, columns: number): StyledLine[] =>
+  wrapText(escapeToOneLine(problem), columns).map((line) => [['bad', line]])
 
-function levelLines(state: State, prefix: string, { columns }: Pane): Spans[] {
-  const asked = { prefix, after: undefined, at: state.at }
-  const { answer, problem } = answerTo(state, 'names', asked)
+function directoryLines(state: State, prefix: string, { columns }: PaneSize): StyledLine[] {
+  const params = { prefix, after: undefined, at: state.at }
+  const { result, problem } = cachedResult(state, 'names', params)
   if (problem !== undefined) return problemLines(problem, columns)
-  return (answer?.names ?? []).map(({ path, isLevel }) => {
+  return (result?.names ?? []).map(({ path, isDirectory }) => {
     const name = path.slice(prefix.length)
-    return [isLevel ? ['door', name] : name]
+    return [isDirectory ? ['door', name] : name]
   })
 }
 
-function keyLines(state: State, key: string, { columns, height }: Pane): Spans[] {
-  const { at, uncovered, focus, compared } = state
-  const asked = { key, at, isUncovered: uncovered === key }
-  const { answer: value, problem } = answerTo(state, 'value', asked)
-  const { answer: history } = answerTo(state, 'history', { key })
-  const isRead = focus === 'history'
-  const pastHeight = historyHeight(height, history?.changes.length ?? 0, isRead)
-  const room = Math.max(0, height - pastHeight - 2)
-  const ends =
-    comparedEnds(state) ?? (compared === undefined ? undefined : { from: compared, to: at })
+function keyLines(state: State, key: string, { columns, height }: PaneSize): StyledLine[] {
+  const { at, revealedKey, focus, comparedMoment } = state
+  const params = { key, at, isRevealed: revealedKey === key }
+  const { result: value, problem } = cachedResult(state, 'value', params)
+  const { result: history } = cachedResult(state, 'history', { key })
+  const isHistoryFocused = focus === 'history'
+  const historyRows = historyHeight(height, history?.changes.length ?? 0, isHistoryFocused)
+  const availableRows = Math.max(0, height - historyRows - 2)
+  const diffBounds =
+    selectedChangeBounds(state) ??
+    (comparedMoment === undefined ? undefined : { from: comparedMoment, to: at })
   const lines =
     problem !== undefined
       ? problemLines(problem, columns)
-      : ends === undefined
+      : diffBounds === undefined
         ? valueLines(value, columns)
-        : differenceLines(state, { key, ...ends, columns })
-  const top = Math.max(0, Math.min(state.scroll, lines.length - room))
-  const shown = lines.slice(top, top + room)
+        : differenceLines(state, { key, ...diffBounds, columns })
+  const top = Math.max(0, Math.min(state.scroll, lines.length - availableRows))
+  const visibleLines = lines.slice(top, top + availableRows)
   return [
-    headOf(key, value, columns),
-    ...shown,
-    ...Array.from({ length: room - shown.length }, (): Spans => []),
+    keyHeader(key, value, columns),
+    ...visibleLines,
+    ...Array.from({ length: availableRows - visibleLines.length }, (): StyledLine => []),
     [],
-    ...(history === undefined ? [] : historyLines(state, history, pastHeight)),
+    ...(history === undefined ? [] : historyLines(state, history, historyRows)),
   ]
 }
 
-function headOf(key: string, value: Value | undefined, columns: number): Spans {
-  const facts =
+function keyHeader(key: string, value: ValueDetails | undefined, columns: number): StyledLine {
+  const metadata =
     value === undefined
       ? ''
-      : [value.kind, size(value.size), `revision ${value.revision}`]
+      : [value.kind, formatSize(value.size), `revision ${value.revision}`]
           .concat(value.lease === undefined ? [] : [`lease ${value.lease.id}`])
           .join('  ')
-  return spread([['door', key]], [['faint', facts]], columns)
+  return alignLeftAndRight([['door', key]], [['faint', metadata]], columns)
 }
 
 /** Folding a large value takes a while, and scrolling asks for the same lines again. */
-const foldedValues = new WeakMap<Value, { columns: number; lines: readonly Spans[] }>()
+const wrappedLinesCache = new WeakMap<
+  ValueDetails,
+  { columns: number; lines: readonly StyledLine[] }
+>()
 
-function valueLines(value: Value | undefined, columns: number): readonly Spans[] {
+function valueLines(value: ValueDetails | undefined, columns: number): readonly StyledLine[] {
   if (value === undefined) return []
-  const known = foldedValues.get(value)
-  if (known?.columns === columns) return known.lines
-  const { decoded, stored, isCut, isCovered } = value
-  const text = isCovered ? 'This is a secret: s shows it' : (decoded ?? stored).replace(/\n$/, '')
-  const lines: Spans[] = text
+  const cached = wrappedLinesCache.get(value)
+  if (cached?.columns === columns) return cached.lines
+  const { decoded, stored, isTruncated, isMasked } = value
+  const text = isMasked ? 'This is a secret: s shows it' : (decoded ?? stored).replace(/\n$/, '')
+  const lines: StyledLine[] = text
     .split('\n')
-    .flatMap((line) => folded(oneLine(line), columns))
+    .flatMap((line) => wrapText(escapeToOneLine(line), columns))
     .map((line) => [line])
-  if (isCut) lines.push([['faint', 'The rest is not shown: the command below prints it']])
-  foldedValues.set(value, { columns, lines })
+  if (isTruncated) lines.push([['faint', 'The rest is not shown: the command below prints it']])
+  wrappedLinesCache.set(value, { columns, lines })
   return lines
 }
 
 function differenceLines(
   state: State,
-  { columns, ...asked }: { key: string; from: string; to: Moment; columns: number },
-): readonly Spans[] {
-  const { answer, problem } = answerTo(state, 'difference', asked)
+  { columns, ...params }: { key: string; from: string; to: Moment; columns: number },
+): readonly StyledLine[] {
+  const { result, problem } = cachedResult(state, 'difference', params)
   if (problem !== undefined) return problemLines(problem, columns)
-  if (answer === undefined) return []
-  return [[['faint', endsOf(answer)]], ...answer.lines.map(changedLine)]
+  if (result === undefined) return []
+  return [[['faint', diffHeading(result)]], ...result.lines.map(diffLine)]
 }
 
-function endsOf({ from, to }: Difference): string {
+function diffHeading({ from, to }: ValueComparison): string {
   if (from === to)
     return from === 0 ? 'It did not exist at either moment' : `No change: revision ${from}`
-  const [older, newer] = [from, to].map((one) => (one === 0 ? 'not there' : `revision ${one}`))
+  const [older, newer] = [from, to].map((revision) =>
+    revision === 0 ? 'not there' : `revision ${revision}`,
+  )
   return `${older} → ${newer}`
 }
 
-function changedLine({ mark, text }: Difference['lines'][number]): Spans {
+function diffLine({ mark, text }: ValueComparison['lines'][number]): StyledLine {
   const line = `${mark} ${text}`
   return [mark === ' ' ? line : [mark === '+' ? 'good' : 'bad', line]]
 }
 
-function historyLines(state: State, history: History, height: number): Spans[] {
+function historyLines(state: State, history: KeyHistory, height: number): StyledLine[] {
   if (height === 0) return []
-  const { changes, isCut, isCompacted } = history
-  const isRead = state.focus === 'history'
-  const room = height - 1
-  const chosenAt = changeAt(state, changes)
-  const top = isRead ? Math.max(0, Math.min(chosenAt - (room >> 1), changes.length - room)) : 0
-  const older = isCut
+  const { changes, isTruncated, isCompacted } = history
+  const isHistoryFocused = state.focus === 'history'
+  const availableRows = height - 1
+  const selectedIndex = selectedChangeIndex(state, changes)
+  const top = isHistoryFocused
+    ? Math.max(0, Math.min(selectedIndex - (availableRows >> 1), changes.length - availableRows))
+    : 0
+  const olderNote = isTruncated
     ? ', older ones are not shown'
     : isCompacted
       ? ', older ones are compacted'
       : ''
-  const head: Spans = [
+  const heading: StyledLine = [
     ['door', 'History'],
-    ['faint', `  ${counted(changes.length, 'change')}${older}`],
+    ['faint', `  ${formatCount(changes.length, 'change')}${olderNote}`],
   ]
-  const widest = String(changes[0]?.revision ?? 0).length
-  const lines = changes.slice(top, top + room).map((change, at): Spans => {
-    const isChosen = isRead && top + at === chosenAt
-    const line = [
-      isChosen ? '▸' : ' ',
-      String(change.revision).padStart(widest),
-      whenOf(change, state.now),
+  const revisionWidth = String(changes[0]?.revision ?? 0).length
+  const lines = changes.slice(top, top + availableRows).map((change, row): StyledLine => {
+    const isSelected = isHistoryFocused && top + row === selectedIndex
+    const fields = [
+      isSelected ? '▸' : ' ',
+      String(change.revision).padStart(revisionWidth),
+      formatChangeTime(change, state.now),
     ]
-    const text = [...line.filter((one) => one !== ''), change.words].join(' ')
-    return [isChosen ? ['chosen', text] : text]
+    const text = [...fields.filter((field) => field !== ''), change.summary].join(' ')
+    return [isSelected ? ['chosen', text] : text]
   })
-  return [head, ...lines]
+  return [heading, ...lines]
 }
 
 /** `2 min ago`, then the time of day; empty where nobody knows. */
-function whenOf({ time }: Change, now: number): string {
+function formatChangeTime({ time }: KeyChange, now: number): string {
   if (time === undefined) return ''
   const minutes = Math.floor((now - time) / 60_000)
   if (minutes < 1) return 'just now'
-  return minutes < 60 ? `${number(minutes)} min ago` : clock(time, now)
+  return minutes < 60 ? `${formatNumber(minutes)} min ago` : formatTime(time, now)
 }

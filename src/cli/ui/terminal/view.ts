@@ -1,91 +1,102 @@
 // view.ts: the lines of the screen. Pure: the same state gives the same lines, and the driver
 // writes those that have changed.
-import type { Paint } from '../../output/ink.js'
+import type { Paint } from '../../output/colors.js'
 import { textWidth } from '../../output/text-width.js'
+import { equivalentCommand } from '../model/equivalent-command.js'
+import { formatCount, formatNumber } from '../model/format.js'
 import type { Plan } from '../model/protocol.js'
-import { sameCommand } from '../model/same-command.js'
-import { counted, number } from '../model/shown.js'
-import { keyTexts } from './actions.js'
-import { layoutOf } from './layout.js'
-import { listPane } from './list-pane.js'
-import { comparedEnds } from './needs.js'
-import { otherView, sourceLines } from './other-views.js'
-import { oneLine, padded, painted, type Spans, spread } from './spans.js'
-import { answerTo, chosenKey, type Input, type State } from './state.js'
-import { valuePane } from './value-pane.js'
+import { shortcutHelp } from './actions.js'
+import { computeLayout } from './layout.js'
+import { renderListPane } from './list-pane.js'
+import { renderOtherView, sourceLines } from './other-views.js'
+import { selectedChangeBounds } from './queries.js'
+import {
+  alignLeftAndRight,
+  escapeToOneLine,
+  fitToWidth,
+  renderLine,
+  type StyledLine,
+} from './spans.js'
+import { cachedResult, type Prompt, type State, selectedKey } from './state.js'
+import { renderValuePane } from './value-pane.js'
 
 /** A part of a line that is written by itself, so that little is sent when little has changed. */
-export interface Piece {
+export interface LineSegment {
   /** From zero. */
   readonly column: number
   readonly columns: number
   readonly text: string
 }
 
-export interface Drawing {
-  readonly lines: readonly (readonly Piece[])[]
+export interface Frame {
+  readonly lines: readonly (readonly LineSegment[])[]
   /** Where somebody types; undefined: nowhere. */
   readonly caret: { readonly column: number; readonly row: number } | undefined
 }
 
-export function view(state: State, paint: Paint): Drawing {
+export function renderFrame(state: State, paint: Paint): Frame {
   const { columns, rows } = state.size
-  const whole = (line: Spans): Piece[] => [
-    { column: 0, columns, text: painted(line, columns, paint) },
+  const fullWidth = (line: StyledLine): LineSegment[] => [
+    { column: 0, columns, text: renderLine(line, columns, paint) },
   ]
-  const foot = footOf(state)
+  const footer = renderFooter(state)
   const lines = [
-    whole(headOf(state)),
-    ...middle(state, paint),
-    whole([['faint', ruleOf(state)]]),
-    whole([['faint', ` ${commandOf(state)}`]]),
-    whole(foot.line),
+    fullWidth(renderHeader(state)),
+    ...renderBody(state, paint),
+    fullWidth([['faint', horizontalRule(state)]]),
+    fullWidth([['faint', ` ${currentCommand(state)}`]]),
+    fullWidth(footer.line),
   ]
-  const caret = foot.caret === undefined ? undefined : { column: foot.caret, row: rows - 1 }
+  const caret = footer.caret === undefined ? undefined : { column: footer.caret, row: rows - 1 }
   return { lines: lines.slice(-rows), caret }
 }
 
-function middle(state: State, paint: Paint): Piece[][] {
+function renderBody(state: State, paint: Paint): LineSegment[][] {
   const { columns } = state.size
-  const { height, isSplit, listColumns, valueAt, valueColumns } = layoutOf(state.size)
-  const pane = (lines: readonly Spans[], column: number, width: number): Piece[] =>
-    Array.from({ length: height }, (_, at) => {
-      return { column, columns: width, text: painted(lines[at] ?? [], width, paint) }
+  const { height, isSplit, listColumns, valueStartColumn, valueColumns } = computeLayout(state.size)
+  const pane = (lines: readonly StyledLine[], column: number, width: number): LineSegment[] =>
+    Array.from({ length: height }, (_, row) => {
+      return { column, columns: width, text: renderLine(lines[row] ?? [], width, paint) }
     })
-  const text = overlay(state)
-  if (text !== undefined) {
-    const top = Math.max(0, Math.min(state.scroll, text.length - height))
-    return pane(text.slice(top), 0, columns).map((piece) => [piece])
+  const overlayLines = renderOverlay(state)
+  if (overlayLines !== undefined) {
+    const top = Math.max(0, Math.min(state.scroll, overlayLines.length - height))
+    return pane(overlayLines.slice(top), 0, columns).map((segment) => [segment])
   }
-  const list = () => pane(listPane(state, { columns: listColumns, height }), 0, listColumns)
+  const list = () => pane(renderListPane(state, { columns: listColumns, height }), 0, listColumns)
   const value = () =>
-    pane(valuePane(state, { columns: valueColumns, height }), valueAt, valueColumns)
-  if (!isSplit) return (state.focus === 'list' ? list() : value()).map((piece) => [piece])
-  const bar = { column: listColumns, columns: 2, text: paint('faint', '│') }
+    pane(renderValuePane(state, { columns: valueColumns, height }), valueStartColumn, valueColumns)
+  if (!isSplit) return (state.focus === 'list' ? list() : value()).map((segment) => [segment])
+  const divider = { column: listColumns, columns: 2, text: paint('faint', '│') }
   const right = value()
-  return list().map((piece, at) => [piece, bar, ...right.slice(at, at + 1)])
+  return list().map((segment, row) => [segment, divider, ...right.slice(row, row + 1)])
 }
 
 /** What takes the place of both panes. */
-function overlay(state: State): readonly Spans[] | undefined {
-  if (state.isHelp) return keyTexts.map(([keys, what]) => [` ${padded(keys, 13)} ${what}`])
+function renderOverlay(state: State): readonly StyledLine[] | undefined {
+  if (state.isHelpOpen)
+    return shortcutHelp.map(([keys, description]) => [` ${fitToWidth(keys, 13)} ${description}`])
   if (state.plan !== undefined) return planLines(state.plan)
-  if (state.source !== undefined) return sourceLines(state, state.source)
-  return state.view === 'keys' ? undefined : otherView(state)
+  if (state.sourceCursor !== undefined) return sourceLines(state, state.sourceCursor)
+  return state.view === 'keys' ? undefined : renderOtherView(state)
 }
 
-const marks = { added: ['good', '+'], changed: ['changed', '~'], deleted: ['bad', '-'] } as const
+const changeSymbols = {
+  added: ['good', '+'],
+  changed: ['changed', '~'],
+  deleted: ['bad', '-'],
+} as const
 
-function planLines(plan: Plan): Spans[] {
-  const { title, items, written, deleted, notes, refusal } = plan
-  const rest = written + deleted - items.length
+function planLines(plan: Plan): StyledLine[] {
+  const { title, items, undoableWrites, deleted, notes, refusal } = plan
+  const omittedCount = undoableWrites + deleted - items.length
   return [
     [' ', ['door', title]],
     [],
-    ...items.map(({ key, mark, words }): Spans => {
-      return [' ', marks[mark], ` ${key}  `, ['faint', words]]
+    ...items.map(({ key, mark, summary }): StyledLine => {
+      return [' ', changeSymbols[mark], ` ${key}  `, ['faint', summary]]
     }),
-    ...(rest > 0 ? [[`   and ${number(rest)} more`]] : []),
+    ...(omittedCount > 0 ? [[`   and ${formatNumber(omittedCount)} more`]] : []),
     ...(items.length === 0 ? [[' Nothing would change.']] : []),
     [],
     ...notes.map((note) => [` ${note}`]),
@@ -93,51 +104,68 @@ function planLines(plan: Plan): Spans[] {
   ]
 }
 
-const inks = { good: 'good', worse: 'changed', bad: 'bad' } as const
+const healthStyles = { good: 'good', worse: 'changed', bad: 'bad' } as const
 
-function headOf(state: State): Spans {
-  const { start, at, revision, size } = state
-  const { answer: cluster } = answerTo(state, 'cluster', {})
-  const left: Spans = [
-    [' ', ['door', start.name]],
+function renderHeader(state: State): StyledLine {
+  const { sessionInfo, at, revision, size } = state
+  const { result: cluster } = cachedResult(state, 'cluster', {})
+  const left: StyledLine = [
+    [' ', ['door', sessionInfo.name]],
     cluster === undefined
       ? []
-      : ['   ', [inks[cluster.state], cluster.verdict.split(',')[0]] as const],
+      : ['   ', [healthStyles[cluster.state], cluster.verdict.split(',')[0]] as const],
     revision > 0 ? [`   revision ${revision}`] : [],
     at === undefined ? [] : ['   ', ['past', `AT ${at}`] as const],
-  ].flat() as Spans
-  const canChange = start.canWrite && start.refusal === undefined
+  ].flat() as StyledLine
+  const canChange = sessionInfo.canWrite && sessionInfo.refusal === undefined
   const guards = [
     ...(canChange ? [] : ['READ ONLY']),
-    ...start.protected.map((prefix) => `PROTECTED ${prefix}`),
+    ...sessionInfo.protected.map((prefix) => `PROTECTED ${prefix}`),
   ]
-  return spread(left, [`${guards.join('  ')} `], size.columns)
+  return alignLeftAndRight(left, [`${guards.join('  ')} `], size.columns)
 }
 
-function ruleOf({ size, view, plan, isHelp, source }: State): string {
-  const { isSplit, listColumns } = layoutOf(size)
+function horizontalRule({
+  size,
+  view: currentView,
+  plan,
+  isHelpOpen,
+  sourceCursor,
+}: State): string {
+  const { isSplit, listColumns } = computeLayout(size)
   const rule = '─'.repeat(size.columns)
-  if (!isSplit || view !== 'keys' || plan !== undefined || isHelp || source !== undefined) {
+  if (
+    !isSplit ||
+    currentView !== 'keys' ||
+    plan !== undefined ||
+    isHelpOpen ||
+    sourceCursor !== undefined
+  ) {
     return rule
   }
   return `${rule.slice(0, listColumns)}┴${rule.slice(listColumns + 1)}`
 }
 
 /** What does in a shell what is on the screen. */
-export function commandOf(state: State): string {
-  const { view, prefix, at, search, focus, compared, start, plan } = state
+export function currentCommand(state: State): string {
+  const { view: currentView, prefix, at, search, focus, comparedMoment, sessionInfo, plan } = state
   if (plan !== undefined) return plan.command
-  const key = chosenKey(state)
-  const isFound = focus === 'list' && search !== undefined
-  const ends = comparedEnds(state) ?? (compared === undefined ? {} : { from: compared })
-  const looking = {
-    ...{ view, in: prefix, at, isThen: true, find: search?.text },
-    ...(isFound ? {} : { key, ...(key === undefined ? {} : ends) }),
+  const key = selectedKey(state)
+  const isSearchFocused = focus === 'list' && search !== undefined
+  const diffBounds =
+    selectedChangeBounds(state) ?? (comparedMoment === undefined ? {} : { from: comparedMoment })
+  const location = {
+    view: currentView,
+    in: prefix,
+    at,
+    isPointInTime: true,
+    find: search?.text,
+    ...(isSearchFocused ? {} : { key, ...(key === undefined ? {} : diffBounds) }),
   }
-  return sameCommand(looking, start)
+  return equivalentCommand(location, sessionInfo)
 }
 
-const labels: Readonly<Record<Input['what'], string>> = {
+const promptLabels: Readonly<Record<Prompt['what'], string>> = {
   find: 'Find, or /path:',
   moment: 'Moment (a revision, 14:05, 20m; empty: now):',
   compare: 'Compare with (a revision, 14:05, 20m):',
@@ -147,24 +175,27 @@ const labels: Readonly<Record<Input['what'], string>> = {
 
 const hints = '? help  / find  h history  e edit  n new  d delete  u undo  D diff  @ moment  q quit'
 
-function footOf(state: State): { line: Spans; caret?: number } {
+function renderFooter(state: State): { line: StyledLine; caret?: number } {
   const { input, plan, message } = state
-  if (input !== undefined) return typedLine(input, state.size.columns)
-  if (plan !== undefined) return { line: [' ', ['door', questionOf(plan)]] }
+  if (input !== undefined) return promptLine(input, state.size.columns)
+  if (plan !== undefined) return { line: [' ', ['door', confirmationPrompt(plan)]] }
   return { line: [message === undefined ? ['faint', ` ${hints}`] : ` ${message}`] }
 }
 
-function questionOf({ written, deleted, refusal }: Plan): string {
-  const count = written + deleted
+function confirmationPrompt({ undoableWrites, deleted, refusal }: Plan): string {
+  const count = undoableWrites + deleted
   if (refusal !== undefined || count === 0) return 'Esc goes back'
-  return `${deleted === count ? 'Delete' : 'Write'} ${counted(count, 'key')}? [y/N]`
+  return `${deleted === count ? 'Delete' : 'Write'} ${formatCount(count, 'key')}? [y/N]`
 }
 
-function typedLine({ what, text, at }: Input, columns: number): { line: Spans; caret: number } {
-  const label = ` ${labels[what]} `
-  const before = oneLine(text.slice(0, at))
+function promptLine(
+  { what: kind, text, caret: caretOffset }: Prompt,
+  columns: number,
+): { line: StyledLine; caret: number } {
+  const label = ` ${promptLabels[kind]} `
+  const before = escapeToOneLine(text.slice(0, caretOffset))
   // The end of a long line is where somebody types.
-  const hidden = Math.max(0, label.length + textWidth(before) + 1 - columns)
-  const shown = (before + oneLine(text.slice(at))).slice(hidden)
-  return { line: [label, shown], caret: label.length + textWidth(before) - hidden }
+  const scrolledColumns = Math.max(0, label.length + textWidth(before) + 1 - columns)
+  const visibleText = (before + escapeToOneLine(text.slice(caretOffset))).slice(scrolledColumns)
+  return { line: [label, visibleText], caret: label.length + textWidth(before) - scrolledColumns }
 }

@@ -1,61 +1,66 @@
 // access.tsx: who may do what, and which keys go by themselves.
 import type { JSX } from 'preact'
-import { inOrder } from '../model/listing.js'
-import type { Access as Answer, Grant, Lease } from '../model/protocol.js'
-import { left, parts, visible } from '../model/shown.js'
-import { Icon, Problem, Scroll } from './parts.js'
-import { useAnswer, useScreen } from './use.js'
+import { escapeInvisible, formatDuration, splitKey } from '../model/format.js'
+import { compareKeys } from '../model/listing.js'
+import type { AccessOverview as AccessResult, Grant, LeaseSummary } from '../model/protocol.js'
+import { ErrorMessage, Icon, ScrollArea } from './components.js'
+import { useApp, useQuery } from './hooks.js'
 
-export function Access(): JSX.Element {
-  const { answer, error } = useAnswer('access', {})
+export function AccessView(): JSX.Element {
+  const { result: overview, error } = useQuery('access', {})
   return (
     <main class="access">
       <section>
         <h1>Who may do what</h1>
-        {error !== undefined && <Problem error={error} />}
-        {answer !== undefined && <Rights answer={answer} />}
+        {error !== undefined && <ErrorMessage error={error} />}
+        {overview !== undefined && <Permissions overview={overview} />}
       </section>
-      {answer !== undefined && <Leases leases={answer.leases} />}
+      {overview !== undefined && <LeaseTable leases={overview.leases} />}
     </main>
   )
 }
 
 /** Whether a range of etcd has a key: an empty end is the one key, NUL everything behind it. */
-function has({ key, end }: Grant, wanted: string): boolean {
-  if (end === '') return key === wanted
-  const isBehind = key === '\0' || inOrder(wanted, key) >= 0
-  return isBehind && (end === '\0' || inOrder(wanted, end) < 0)
+function grantContains({ key, end }: Grant, targetKey: string): boolean {
+  if (end === '') return key === targetKey
+  const isAtOrAfterStart = key === '\0' || compareKeys(targetKey, key) >= 0
+  return isAtOrAfterStart && (end === '\0' || compareKeys(targetKey, end) < 0)
 }
 
-function Rights({ answer }: { answer: Answer }): JSX.Element {
-  if (answer.problem !== undefined) return <p class="notice warning">{visible(answer.problem)}</p>
+function Permissions({ overview }: { overview: AccessResult }): JSX.Element {
+  if (overview.problem !== undefined)
+    return <p class="notice warning">{escapeInvisible(overview.problem)}</p>
   return (
     <>
-      {answer.isEnabled === false && (
+      {overview.isEnabled === false && (
         <p class="notice warning">
           <Icon name="warning" /> Authentication is off: everybody who can reach the cluster can
           read and change everything.
         </p>
       )}
-      <WhoMay answer={answer} />
-      {answer.users.length > 0 && <AllRights answer={answer} />}
+      <PermissionQuery overview={overview} />
+      {overview.users.length > 0 && <PermissionTable overview={overview} />}
     </>
   )
 }
 
 /** What these roles allow, each with the name of its role. */
-const grantsOf = ({ roles }: Answer, names: readonly string[]) =>
+const grantsOfRoles = ({ roles }: AccessResult, names: readonly string[]) =>
   roles
     .filter(({ name }) => names.includes(name))
     .flatMap(({ name: role, grants }) => grants.map((grant) => ({ role, grant })))
 
-function WhoMay({ answer }: { answer: Answer }): JSX.Element {
-  const { address, go } = useScreen()
-  const { who = '', may = 'read' } = address
+function PermissionQuery({ overview }: { overview: AccessResult }): JSX.Element {
+  const { route, navigate } = useApp()
+  const { who = '', may = 'read' } = route
   const allows = ({ canRead, canWrite }: Grant): boolean => (may === 'read' ? canRead : canWrite)
-  const allowed = answer.users.flatMap(({ name, roles }) => {
-    const by = grantsOf(answer, roles).filter(({ grant }) => has(grant, who) && allows(grant))
-    return by.length === 0 ? [] : [{ name, by: [...new Set(by.map(({ role }) => role))] }]
+  const allowedUsers = overview.users.flatMap(({ name, roles }) => {
+    const grantedBy = grantsOfRoles(overview, roles).filter(
+      ({ grant }) => grantContains(grant, who) && allows(grant),
+    )
+    return grantedBy.length === 0
+      ? []
+      : [{ name, by: [...new Set(grantedBy.map(({ role }) => role))] }]
   })
   return (
     <>
@@ -65,7 +70,7 @@ function WhoMay({ answer }: { answer: Answer }): JSX.Element {
           aria-label="Right"
           value={may}
           onChange={({ currentTarget: { value } }) =>
-            go({ may: value === 'write' ? 'write' : 'read' })
+            navigate({ may: value === 'write' ? 'write' : 'read' })
           }
         >
           <option>read</option>
@@ -77,16 +82,17 @@ function WhoMay({ answer }: { answer: Answer }): JSX.Element {
           value={who}
           placeholder="/app/mode"
           spellcheck={false}
-          onInput={({ currentTarget }) => go({ who: currentTarget.value })}
+          onInput={({ currentTarget }) => navigate({ who: currentTarget.value })}
         />
       </p>
       {who !== '' && (
         <p class="allowed">
-          {answer.isEnabled === false && 'Everybody.'}
-          {answer.isEnabled !== false && allowed.length === 0 && 'Nobody.'}
-          {allowed.map(({ name, by }) => (
+          {overview.isEnabled === false && 'Everybody.'}
+          {overview.isEnabled !== false && allowedUsers.length === 0 && 'Nobody.'}
+          {allowedUsers.map(({ name, by: grantedBy }) => (
             <span key={name}>
-              <b>{visible(name)}</b> <span class="dim">by {by.map(visible).join(', ')}</span>
+              <b>{escapeInvisible(name)}</b>{' '}
+              <span class="dim">by {grantedBy.map(escapeInvisible).join(', ')}</span>
             </span>
           ))}
         </p>
@@ -96,58 +102,65 @@ function WhoMay({ answer }: { answer: Answer }): JSX.Element {
 }
 
 /** A line for each user, a column for each range that some role names. */
-function AllRights({ answer }: { answer: Answer }): JSX.Element {
-  const all = answer.roles.flatMap(({ grants }) => grants)
-  const ranges = [...new Map(all.map((grant) => [grant.range, grant])).values()]
-  ranges.sort((one, other) => (one.range < other.range ? -1 : 1))
+function PermissionTable({ overview }: { overview: AccessResult }): JSX.Element {
+  const allGrants = overview.roles.flatMap(({ grants }) => grants)
+  const ranges = [...new Map(allGrants.map((grant) => [grant.range, grant])).values()]
+  ranges.sort((a, b) => (a.range < b.range ? -1 : 1))
   return (
-    <Scroll label="Rights of users">
+    <ScrollArea label="Rights of users">
       <table>
         <thead>
           <tr>
             <th>User</th>
             {ranges.map(({ range }) => (
               <th class="mono" key={range}>
-                {visible(range) || 'everything'}
+                {escapeInvisible(range) || 'everything'}
               </th>
             ))}
           </tr>
         </thead>
         <tbody>
-          {answer.users.map(({ name, roles }) => (
+          {overview.users.map(({ name, roles }) => (
             <tr key={name}>
               <td>
-                <b>{visible(name)}</b> <span class="dim">{roles.map(visible).join(', ')}</span>
+                <b>{escapeInvisible(name)}</b>{' '}
+                <span class="dim">{roles.map(escapeInvisible).join(', ')}</span>
               </td>
               {ranges.map((range) => (
-                <td key={range.range}>{rightsText(rightsTo(range, grantsOf(answer, roles)))}</td>
+                <td key={range.range}>
+                  {renderPermissions(permissionsOnRange(range, grantsOfRoles(overview, roles)))}
+                </td>
               ))}
             </tr>
           ))}
         </tbody>
       </table>
-    </Scroll>
+    </ScrollArea>
   )
 }
 
 /** Who may change things is looked for. */
-const rightsText = (rights: string): JSX.Element | string =>
-  rights.includes('write') ? <b>{rights}</b> : rights
+const renderPermissions = (permissions: string): JSX.Element | string =>
+  permissions.includes('write') ? <b>{permissions}</b> : permissions
 
 /** What the grants allow on all of a range. */
-function rightsTo(asked: Grant, granted: readonly { grant: Grant }[]): string {
-  const found = granted.filter(({ grant }) => {
-    const reaches = grant.end === '\0' || (asked.end !== '\0' && inOrder(asked.end, grant.end) <= 0)
-    return has(grant, asked.key === '\0' ? '' : asked.key) && (asked.end === '' || reaches)
+function permissionsOnRange(target: Grant, grants: readonly { grant: Grant }[]): string {
+  const coveringGrants = grants.filter(({ grant }) => {
+    const coversEnd =
+      grant.end === '\0' || (target.end !== '\0' && compareKeys(target.end, grant.end) <= 0)
+    return (
+      grantContains(grant, target.key === '\0' ? '' : target.key) &&
+      (target.end === '' || coversEnd)
+    )
   })
-  const words = [
-    ...(found.some(({ grant }) => grant.canRead) ? ['read'] : []),
-    ...(found.some(({ grant }) => grant.canWrite) ? ['write'] : []),
+  const permissions = [
+    ...(coveringGrants.some(({ grant }) => grant.canRead) ? ['read'] : []),
+    ...(coveringGrants.some(({ grant }) => grant.canWrite) ? ['write'] : []),
   ]
-  return words.join(', ') || '–'
+  return permissions.join(', ') || '–'
 }
 
-const Leases = ({ leases }: { leases: readonly Lease[] }): JSX.Element => (
+const LeaseTable = ({ leases }: { leases: readonly LeaseSummary[] }): JSX.Element => (
   <section>
     <h2>
       Leases <span class="dim">keys that are deleted when nobody renews them</span>
@@ -155,7 +168,7 @@ const Leases = ({ leases }: { leases: readonly Lease[] }): JSX.Element => (
     {leases.length === 0 ? (
       <p class="dim">There are none.</p>
     ) : (
-      <Scroll label="Leases">
+      <ScrollArea label="Leases">
         <table>
           <thead>
             <tr>
@@ -170,24 +183,27 @@ const Leases = ({ leases }: { leases: readonly Lease[] }): JSX.Element => (
             ))}
           </tbody>
         </table>
-      </Scroll>
+      </ScrollArea>
     )}
   </section>
 )
 
 function LeaseRow({
-  lease: { id, secondsLeft, secondsGranted, keys, isCut },
+  lease: { id, secondsLeft, secondsGranted, keys, isTruncated },
 }: {
-  lease: Lease
+  lease: LeaseSummary
 }): JSX.Element {
-  const { go } = useScreen()
-  const share = (100 * secondsLeft) / Math.max(1, secondsGranted)
+  const { navigate } = useApp()
+  const percentLeft = (100 * secondsLeft) / Math.max(1, secondsGranted)
   return (
     <tr>
       <td>
-        <span class="time">{left(secondsLeft)}</span>
+        <span class="time">{formatDuration(secondsLeft)}</span>
         <span class="meter">
-          <i class={share < 20 ? 'bad' : ''} style={{ width: `${Math.min(100, share)}%` }} />
+          <i
+            class={percentLeft < 20 ? 'bad' : ''}
+            style={{ width: `${Math.min(100, percentLeft)}%` }}
+          />
         </span>
       </td>
       <td>
@@ -196,12 +212,12 @@ function LeaseRow({
             type="button"
             class="quiet mono"
             key={key}
-            onClick={() => go({ view: 'keys', in: parts(key)[0], key }, true)}
+            onClick={() => navigate({ view: 'keys', in: splitKey(key)[0], key }, true)}
           >
-            {visible(key)}
+            {escapeInvisible(key)}
           </button>
         ))}
-        {isCut && 'and more'}
+        {isTruncated && 'and more'}
       </td>
       <td class="mono dim">{id}</td>
     </tr>

@@ -2,11 +2,11 @@
 // place of this module (packaging/page.mjs); from sources they are read from there.
 import nodeModule from 'node:module'
 
-export interface Page {
+export interface WebAssets {
   readonly html: string
   readonly script: string
 }
 
-export const page: Page = nodeModule.createRequire(import.meta.url)(
+export const page: WebAssets = nodeModule.createRequire(import.meta.url)(
   '../../../../dist/page.cjs',
 ).page

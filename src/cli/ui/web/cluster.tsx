@@ -2,44 +2,64 @@
 // finds.
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
-import type { Cluster as Answer, Finding, Member, Sample } from '../model/protocol.js'
-import { clock, counted, number, size, visible } from '../model/shown.js'
-import { CommandLine, Icon, Problem, Scroll } from './parts.js'
-import { useAnswer, useScreen } from './use.js'
+import {
+  escapeInvisible,
+  formatCount,
+  formatNumber,
+  formatSize,
+  formatTime,
+} from '../model/format.js'
+import type {
+  ClusterHealth as ClusterResult,
+  Finding,
+  HealthSample,
+  MemberHealth,
+} from '../model/protocol.js'
+import { CopyableCommand, ErrorMessage, Icon, ScrollArea } from './components.js'
+import { useApp, useQuery } from './hooks.js'
 
-export function Cluster(): JSX.Element {
-  const { answer, error } = useScreen().cluster
-  if (answer === undefined) {
-    return <main class="cluster">{error !== undefined && <Problem error={error} />}</main>
+export function ClusterView(): JSX.Element {
+  const { result: health, error } = useApp().cluster
+  if (health === undefined) {
+    return <main class="cluster">{error !== undefined && <ErrorMessage error={error} />}</main>
   }
   return (
     <main class="cluster">
       <section class="whole">
         <h1>
-          <i class={`dot ${answer.state}`} /> {answer.verdict}
+          <i class={`dot ${health.state}`} /> {health.verdict}
         </h1>
-        <Members members={answer.members} />
+        <MemberTable members={health.members} />
       </section>
-      <Plots answer={answer} />
-      <Findings key={troubled(answer)} />
+      <Plots health={health} />
+      <Findings key={healthFingerprint(health)} />
     </main>
   )
 }
 
 /** What was found before somebody went, or came back, is no longer so. */
-const troubled = ({ state, members }: Answer): string =>
-  JSON.stringify([state === 'bad', members.map(({ problem, troubles }) => [!problem, troubles])])
+const healthFingerprint = ({ state, members }: ClusterResult): string =>
+  JSON.stringify([state === 'bad', members.map(({ problem, warnings }) => [!problem, warnings])])
 
-const heads = ['Member', 'Address', 'Role', 'Version', 'Size', 'In use', 'Of quota', 'To apply']
+const columnTitles = [
+  'Member',
+  'Address',
+  'Role',
+  'Version',
+  'Size',
+  'In use',
+  'Of quota',
+  'To apply',
+]
 
-const Members = ({ members }: { members: readonly Member[] }): JSX.Element => (
-  <Scroll label="Members">
+const MemberTable = ({ members }: { members: readonly MemberHealth[] }): JSX.Element => (
+  <ScrollArea label="Members">
     <table>
       <thead>
         <tr>
-          {[...heads, 'Answers in'].map((head, at) => (
-            <th key={head} class={at > 3 ? 'figure' : ''}>
-              {head}
+          {[...columnTitles, 'Answers in'].map((title, index) => (
+            <th key={title} class={index > 3 ? 'figure' : ''}>
+              {title}
             </th>
           ))}
         </tr>
@@ -50,40 +70,40 @@ const Members = ({ members }: { members: readonly Member[] }): JSX.Element => (
         ))}
       </tbody>
     </table>
-  </Scroll>
+  </ScrollArea>
 )
 
-function MemberRow({ member }: { member: Member }): JSX.Element {
-  const { size: bytes, inUse, quota, raftLag, roundTripMs, troubles, problem } = member
-  const isThere = bytes !== undefined && inUse !== undefined
-  const isWell = troubles.length === 0 && roundTripMs !== undefined
-  const share = isThere && quota !== undefined ? (100 * bytes) / quota : undefined
+function MemberRow({ member }: { member: MemberHealth }): JSX.Element {
+  const { size: bytes, inUse, quota, raftLag, roundTripMs, warnings, problem } = member
+  const hasStatus = bytes !== undefined && inUse !== undefined
+  const isHealthy = warnings.length === 0 && roundTripMs !== undefined
+  const quotaPercent = hasStatus && quota !== undefined ? (100 * bytes) / quota : undefined
   return (
     <tr>
       <td>
-        <i class={`dot ${isThere ? (isWell ? 'good' : 'worse') : 'bad'}`} />{' '}
-        <b>{visible(member.name)}</b>
+        <i class={`dot ${hasStatus ? (isHealthy ? 'good' : 'worse') : 'bad'}`} />{' '}
+        <b>{escapeInvisible(member.name)}</b>
       </td>
-      <td class="mono">{visible(member.address)}</td>
-      {isThere ? (
+      <td class="mono">{escapeInvisible(member.address)}</td>
+      {hasStatus ? (
         <>
           <td>
             {member.role}
-            {troubles.length > 0 && <b class="bad"> {troubles.join(', ')}</b>}
+            {warnings.length > 0 && <b class="bad"> {warnings.join(', ')}</b>}
           </td>
           <td>{member.version}</td>
-          <td class="figure">{size(bytes)}</td>
-          <td class="figure">{size(inUse)}</td>
+          <td class="figure">{formatSize(bytes)}</td>
+          <td class="figure">{formatSize(inUse)}</td>
           <td class="figure">
-            {share !== undefined && (
+            {quotaPercent !== undefined && (
               <>
                 <span class="meter">
                   <i
-                    class={share > 80 ? 'bad' : ''}
-                    style={{ width: `${Math.min(100, share)}%` }}
+                    class={quotaPercent > 80 ? 'bad' : ''}
+                    style={{ width: `${Math.min(100, quotaPercent)}%` }}
                   />
                 </span>
-                {share.toFixed(share < 1 ? 1 : 0)} %
+                {quotaPercent.toFixed(quotaPercent < 1 ? 1 : 0)} %
               </>
             )}
           </td>
@@ -94,7 +114,7 @@ function MemberRow({ member }: { member: Member }): JSX.Element {
         </>
       ) : (
         <td colSpan={7} class="bad">
-          {visible(problem ?? 'no answer')}
+          {escapeInvisible(problem ?? 'no answer')}
         </td>
       )}
     </tr>
@@ -109,49 +129,75 @@ interface Plot {
   readonly digits: number
 }
 
-function plotsOf({ samples, members }: Answer): readonly Plot[] {
+function buildPlots({ samples, members }: ClusterResult): readonly Plot[] {
   const names = members.map(({ name }) => name)
-  const each = (read: (one: { roundTripMs: number; raftLag: number; size: number }) => number) =>
+  const seriesPerMember = (
+    metric: (metrics: { roundTripMs: number; raftLag: number; size: number }) => number,
+  ) =>
     names.map((name) => ({
       name,
       values: samples.map((sample) => {
         const member = sample.members[name]
-        return member ? read(member) : null
+        return member ? metric(member) : null
       }),
     }))
-  const writes = samples.map((sample, at) => writesSince(samples[at - 1], sample))
+  const writes = samples.map((sample, index) => writesPerSecond(samples[index - 1], sample))
   return [
     { title: 'Writes', unit: '/s', digits: 1, lines: [{ name: 'cluster', values: writes }] },
-    { title: 'Answer time', unit: ' ms', digits: 1, lines: each(({ roundTripMs }) => roundTripMs) },
-    { title: 'Entries to apply', unit: '', digits: 0, lines: each(({ raftLag }) => raftLag) },
-    { title: 'Database size', unit: ' MB', digits: 1, lines: each((one) => one.size / 1e6) },
+    {
+      title: 'Answer time',
+      unit: ' ms',
+      digits: 1,
+      lines: seriesPerMember(({ roundTripMs }) => roundTripMs),
+    },
+    {
+      title: 'Entries to apply',
+      unit: '',
+      digits: 0,
+      lines: seriesPerMember(({ raftLag }) => raftLag),
+    },
+    {
+      title: 'Database size',
+      unit: ' MB',
+      digits: 1,
+      lines: seriesPerMember((metrics) => metrics.size / 1e6),
+    },
   ]
 }
 
-function writesSince(before: Sample | undefined, { time, revision }: Sample): number | null {
+function writesPerSecond(
+  before: HealthSample | undefined,
+  { time, revision }: HealthSample,
+): number | null {
   if (before === undefined || before.revision === null || revision === null) return null
   return Math.max(0, ((revision - before.revision) * 1000) / Math.max(1, time - before.time))
 }
 
-function Plots({ answer }: { answer: Answer }): JSX.Element {
+function Plots({ health }: { health: ClusterResult }): JSX.Element {
   /** The sample that the pointer is at: one line through all plots. */
-  const [at, setAt] = useState<number>()
-  const { samples, members } = answer
-  const first = samples[0]?.time
+  const [hoveredIndex, setHoveredIndex] = useState<number>()
+  const { samples, members } = health
+  const firstTime = samples[0]?.time
   return (
     <section class="plots">
       <h2>
-        Since {first === undefined ? 'now' : clock(first, Date.now())}
+        Since {firstTime === undefined ? 'now' : formatTime(firstTime, Date.now())}
         <span class="grow" />
         {members.map(({ name }, index) => (
           <span key={name} class={`line${index % 3}`}>
-            {visible(name)}
+            {escapeInvisible(name)}
           </span>
         ))}
       </h2>
       <div class="grid">
-        {plotsOf(answer).map((plot) => (
-          <PlotView key={plot.title} plot={plot} samples={samples} at={at} onPoint={setAt} />
+        {buildPlots(health).map((plot) => (
+          <PlotView
+            key={plot.title}
+            plot={plot}
+            samples={samples}
+            hoveredIndex={hoveredIndex}
+            onHover={setHoveredIndex}
+          />
         ))}
       </div>
     </section>
@@ -160,39 +206,39 @@ function Plots({ answer }: { answer: Answer }): JSX.Element {
 
 const [plotWidth, plotHeight, plotLeft] = [400, 120, 34]
 
-interface PlotParts {
+interface PlotProps {
   plot: Plot
-  samples: readonly Sample[]
-  at: number | undefined
-  onPoint(at: number | undefined): void
+  samples: readonly HealthSample[]
+  hoveredIndex: number | undefined
+  onHover(index: number | undefined): void
 }
 
-function PlotView({ plot, samples, at, onPoint }: PlotParts): JSX.Element {
+function PlotView({ plot, samples, hoveredIndex, onHover }: PlotProps): JSX.Element {
   const { lines, digits, unit } = plot
   const values = lines.flatMap((line) => line.values.filter((value) => value !== null))
-  const top = niceTop(Math.max(0, ...values))
-  const last = Math.max(1, samples.length - 1)
-  const x = (index: number): number => plotLeft + (index / last) * (plotWidth - plotLeft - 4)
-  const y = (value: number): number => plotHeight - 18 - (value / top) * (plotHeight - 26)
-  const shown = at ?? samples.length - 1
-  const point = (event: PointerEvent): void => {
-    const box = (event.currentTarget as Element).getBoundingClientRect()
-    const place = ((event.clientX - box.left) / box.width) * plotWidth
-    const index = Math.round(((place - plotLeft) / (plotWidth - plotLeft - 4)) * last)
-    onPoint(Math.max(0, Math.min(samples.length - 1, index)))
+  const axisMax = roundAxisMax(Math.max(0, ...values))
+  const lastIndex = Math.max(1, samples.length - 1)
+  const x = (index: number): number => plotLeft + (index / lastIndex) * (plotWidth - plotLeft - 4)
+  const y = (value: number): number => plotHeight - 18 - (value / axisMax) * (plotHeight - 26)
+  const displayedIndex = hoveredIndex ?? samples.length - 1
+  const onPointerMove = (event: PointerEvent): void => {
+    const bounds = (event.currentTarget as Element).getBoundingClientRect()
+    const pointerX = ((event.clientX - bounds.left) / bounds.width) * plotWidth
+    const index = Math.round(((pointerX - plotLeft) / (plotWidth - plotLeft - 4)) * lastIndex)
+    onHover(Math.max(0, Math.min(samples.length - 1, index)))
   }
-  const time = samples[shown]?.time
+  const time = samples[displayedIndex]?.time
   return (
     <figure>
       <figcaption>
         {plot.title}
         <span>
-          {at !== undefined && time !== undefined && (
-            <span class="dim">{clock(time, Date.now())} </span>
+          {hoveredIndex !== undefined && time !== undefined && (
+            <span class="dim">{formatTime(time, Date.now())} </span>
           )}
-          {lines.map(({ name, values: own }, index) => (
+          {lines.map(({ name, values: series }, index) => (
             <b key={name} class={`line${index % 3}`}>
-              {own[shown]?.toFixed(digits) ?? '–'}{' '}
+              {series[displayedIndex]?.toFixed(digits) ?? '–'}{' '}
             </b>
           ))}
           {unit}
@@ -201,28 +247,30 @@ function PlotView({ plot, samples, at, onPoint }: PlotParts): JSX.Element {
       <svg
         viewBox={`0 0 ${plotWidth} ${plotHeight}`}
         aria-hidden="true"
-        onPointerMove={point}
-        onPointerLeave={() => onPoint(undefined)}
+        onPointerMove={onPointerMove}
+        onPointerLeave={() => onHover(undefined)}
       >
-        {[0, top / 2, top].map((value) => (
+        {[0, axisMax / 2, axisMax].map((value) => (
           <g key={value}>
             <path class="rule" d={`M${plotLeft} ${y(value)}H${plotWidth - 4}`} />
             <text x={plotLeft - 5} y={y(value) + 3} text-anchor="end">
-              {number(value)}
+              {formatNumber(value)}
             </text>
           </g>
         ))}
-        {lines.map(({ name, values: own }, index) => (
-          <path key={name} class={`plotted line${index % 3}`} d={pathOf(own, x, y)} />
+        {lines.map(({ name, values: series }, index) => (
+          <path key={name} class={`plotted line${index % 3}`} d={seriesPath(series, x, y)} />
         ))}
-        {at !== undefined && <path class="pointed" d={`M${x(at)} 4V${plotHeight - 18}`} />}
+        {hoveredIndex !== undefined && (
+          <path class="pointed" d={`M${x(hoveredIndex)} 4V${plotHeight - 18}`} />
+        )}
         {samples.length > 1 && (
           <>
             <text x={plotLeft} y={plotHeight - 4}>
-              {clock(samples[0]?.time ?? 0, Date.now())}
+              {formatTime(samples[0]?.time ?? 0, Date.now())}
             </text>
             <text x={plotWidth - 4} y={plotHeight - 4} text-anchor="end">
-              {clock(samples.at(-1)?.time ?? 0, Date.now())}
+              {formatTime(samples.at(-1)?.time ?? 0, Date.now())}
             </text>
           </>
         )}
@@ -232,77 +280,83 @@ function PlotView({ plot, samples, at, onPoint }: PlotParts): JSX.Element {
 }
 
 /** Where nobody answered there is a gap, not a zero. */
-function pathOf(
+function seriesPath(
   values: readonly (number | null)[],
   x: (index: number) => number,
   y: (value: number) => number,
 ): string {
   let isDrawing = false
   return values
-    .map((value, at) => {
+    .map((value, index) => {
       const step =
-        value === null ? '' : `${isDrawing ? 'L' : 'M'}${x(at).toFixed(1)} ${y(value).toFixed(1)}`
+        value === null
+          ? ''
+          : `${isDrawing ? 'L' : 'M'}${x(index).toFixed(1)} ${y(value).toFixed(1)}`
       isDrawing = value !== null
       return step
     })
     .join('')
 }
 
-function niceTop(value: number): number {
+function roundAxisMax(value: number): number {
   const unit = 10 ** Math.floor(Math.log10(Math.max(value, 1)))
-  return ([1, 2, 5, 10].find((one) => one * unit >= value) ?? 10) * unit
+  return ([1, 2, 5, 10].find((factor) => factor * unit >= value) ?? 10) * unit
 }
 
 function Findings(): JSX.Element {
-  const [check, setCheck] = useState(0)
-  const { start } = useScreen()
-  const { answer, error, isLate } = useAnswer('findings', {}, check)
-  const findings = answer?.findings ?? []
-  const wrong = findings.filter(({ result }) => result !== 'ok')
-  const fine = findings.filter(({ result }) => result === 'ok')
+  const [runCount, setRunCount] = useState(0)
+  const { sessionInfo } = useApp()
+  const { result: report, error, isSlow } = useQuery('findings', {}, runCount)
+  const findings = report?.findings ?? []
+  const problems = findings.filter(({ result }) => result !== 'ok')
+  const passedChecks = findings.filter(({ result }) => result === 'ok')
   return (
     <section class="findings">
       <h2>
         Findings
-        {answer !== undefined && (
-          <span class="dim">{counted(fine.length, 'check is', 'checks are')} fine</span>
+        {report !== undefined && (
+          <span class="dim">{formatCount(passedChecks.length, 'check is', 'checks are')} fine</span>
         )}
         <span class="grow" />
-        <button type="button" class="quiet" onClick={() => setCheck(check + 1)}>
+        <button type="button" class="quiet" onClick={() => setRunCount(runCount + 1)}>
           Check again
         </button>
       </h2>
-      {isLate && <p class="late">Checking…</p>}
-      {error !== undefined && <Problem error={error} />}
-      {answer !== undefined && wrong.length === 0 && (
+      {isSlow && <p class="late">Checking…</p>}
+      {error !== undefined && <ErrorMessage error={error} />}
+      {report !== undefined && problems.length === 0 && (
         <p>
           <Icon name="good" /> Nothing to do.
         </p>
       )}
-      {wrong.map((finding) => (
-        <Wrong key={finding.step + finding.seen} finding={finding} />
+      {problems.map((finding) => (
+        <ProblemFinding key={finding.step + finding.seen} finding={finding} />
       ))}
-      {fine.length > 0 && (
+      {passedChecks.length > 0 && (
         <details>
           <summary>All checks</summary>
           <dl>
-            {fine.map(({ step, seen }) => [
+            {passedChecks.map(({ step, seen }) => [
               <dt key={`${step}${seen}`}>{step}</dt>,
-              <dd key={seen}>{visible(seen)}</dd>,
+              <dd key={seen}>{escapeInvisible(seen)}</dd>,
             ])}
           </dl>
         </details>
       )}
-      <CommandLine text={`${start.command} doctor`} />
+      <CopyableCommand text={`${sessionInfo.command} doctor`} />
     </section>
   )
 }
 
-const Wrong = ({ finding: { step, result, seen, remedy } }: { finding: Finding }): JSX.Element => (
+const ProblemFinding = ({
+  finding: { step, result, seen, remedy },
+}: {
+  finding: Finding
+}): JSX.Element => (
   <div class={`finding ${result}`}>
     <p>
-      <Icon name="warning" /> <b>{step}</b> {visible(seen)}
+      <Icon name="warning" /> <b>{step}</b> {escapeInvisible(seen)}
     </p>
-    {remedy !== undefined && <p class="dim wrap">{visible(remedy)}</p>}
+    {remedy !== undefined && <p class="dim wrap">{escapeInvisible(remedy)}</p>}
   </div>
 )

@@ -1,253 +1,294 @@
 // main.tsx: the page of `tsctl ui`: the head, the ruler of moments, one of four views, and below
 // them the command that shows the same.
-import './begin.js'
+import './bootstrap.js'
 import { type JSX, render } from 'preact'
 import { useCallback, useEffect, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks'
-import type { Intent, News, Start, Timeline, Written } from '../model/protocol.js'
-import { addReading } from '../model/readings.js'
-import { sameCommand } from '../model/same-command.js'
-import { counted, visible } from '../model/shown.js'
-import { Access } from './access.js'
-import { type Address, addressText, parseAddress } from './address.js'
-import { askAbout, askOn, pauseMs } from './ask.js'
-import { Cluster } from './cluster.js'
-import { Detail } from './detail.js'
-import { Head } from './head.js'
-import { keyActions } from './keyboard.js'
-import { Levels } from './levels.js'
-import { List } from './list.js'
-import { NoAnswer } from './no-answer.js'
-import { copyText, Icon, toRows } from './parts.js'
-import { Ruler } from './ruler.js'
-import { Space } from './space.js'
-import { type Screen, ScreenContext, useAnswer, useScreen } from './use.js'
+import { equivalentCommand } from '../model/equivalent-command.js'
+import { escapeInvisible, formatCount } from '../model/format.js'
+import type {
+  ChangeIntent,
+  LiveUpdate,
+  SessionInfo,
+  Timeline,
+  WriteResult,
+} from '../model/protocol.js'
+import { addObservation } from '../model/revision-times.js'
+import { AccessView } from './access.js'
+import { callStream, retryDelayMs, setRequestSource } from './api-client.js'
+import { ClusterView } from './cluster.js'
+import { copyText, focusRows, Icon } from './components.js'
+import { DetailPane } from './detail-pane.js'
+import { DirectoryTree } from './directory-tree.js'
+import { Header } from './header.js'
+import { AppContext, type AppState, useApp, useQuery } from './hooks.js'
+import { ListPane } from './list-pane.js'
+import { formatRoute, parseRoute, type Route } from './route.js'
+import { handleShortcut } from './shortcuts.js'
+import { SpaceView } from './space.js'
+import { TimelineBar } from './timeline-bar.js'
+import { UnavailablePage } from './unavailable-page.js'
 import { useListing } from './use-listing.js'
 
 /** The part behind the #: what is looked at. A step can be taken back with the browser's button. */
-function useAddress(start: Start): [Address, Screen['go']] {
-  const read = useCallback((): Address => {
-    const address = parseAddress(location.hash)
-    const isNamed = /[#&?](in|key|at|find)=|#(?!keys)./.test(location.hash)
-    if (isNamed) return address
-    const { prefix, key, at } = start
-    return { ...address, in: prefix, key, at }
-  }, [start])
-  const [address, setAddress] = useState(read)
-  const current = useRef(address)
-  current.current = address
+function useRoute(sessionInfo: SessionInfo): [Route, AppState['navigate']] {
+  const readRoute = useCallback((): Route => {
+    const route = parseRoute(location.hash)
+    const hasExplicitRoute = /[#&?](in|key|at|find)=|#(?!keys)./.test(location.hash)
+    if (hasExplicitRoute) return route
+    const { prefix, key, at } = sessionInfo
+    return { ...route, in: prefix, key, at }
+  }, [sessionInfo])
+  const [route, setRoute] = useState(readRoute)
+  const current = useRef(route)
+  current.current = route
   useEffect(() => {
-    const follow = (): void => setAddress(read())
-    addEventListener('popstate', follow)
-    return () => removeEventListener('popstate', follow)
-  }, [read])
-  const go = useCallback((changes: Partial<Address>, isStep = false): void => {
-    const asked = { ...current.current, ...changes }
+    const onPopState = (): void => setRoute(readRoute())
+    addEventListener('popstate', onPopState)
+    return () => removeEventListener('popstate', onPopState)
+  }, [readRoute])
+  const navigate = useCallback((changes: Partial<Route>, addsHistoryEntry = false): void => {
+    const requested = { ...current.current, ...changes }
     // Now is compared with nothing.
-    const next = asked.at === undefined ? { ...asked, isOnlyChanged: undefined } : asked
-    const text = addressText(next)
-    if (text === addressText(current.current)) return
+    const next = requested.at === undefined ? { ...requested, isOnlyChanged: undefined } : requested
+    const fragment = formatRoute(next)
+    if (fragment === formatRoute(current.current)) return
     current.current = next
-    history[isStep ? 'pushState' : 'replaceState'](null, '', text)
-    setAddress(next)
+    history[addsHistoryEntry ? 'pushState' : 'replaceState'](null, '', fragment)
+    setRoute(next)
   }, [])
-  return [address, go]
+  return [route, navigate]
 }
 
 /** What others change, for as long as the page is open; after a break everything is read anew. */
-function useNews(start: Start): [revision: number, news: News | undefined] {
-  const [news, setNews] = useState<News>()
+function useLiveUpdates(
+  sessionInfo: SessionInfo,
+): [revision: number, news: LiveUpdate | undefined] {
+  const [liveUpdate, setLiveUpdate] = useState<LiveUpdate>()
   useEffect(() => {
-    const gone = new AbortController()
-    const listen = async (): Promise<void> => {
-      while (!gone.signal.aborted) {
+    const abortController = new AbortController()
+    const subscribe = async (): Promise<void> => {
+      while (!abortController.signal.aborted) {
         let isFirst = true
         try {
-          for await (const one of askOn('live', {}, gone.signal)) {
+          for await (const update of callStream('live', {}, abortController.signal)) {
             // Behind a break nobody knows what has changed.
-            const isMissing = isFirst && one.revision > start.revision
-            setNews(isMissing ? { ...one, rows: undefined } : one)
+            const hasMissedChanges = isFirst && update.revision > sessionInfo.revision
+            setLiveUpdate(hasMissedChanges ? { ...update, rows: undefined } : update)
             isFirst = false
           }
         } catch {
           // The questions of the page say what is wrong; here it is tried again.
         }
-        await new Promise((resolve) => setTimeout(resolve, pauseMs))
+        await new Promise((resolve) => setTimeout(resolve, retryDelayMs))
       }
     }
-    if (start.kind === 'cluster') void listen()
-    return () => gone.abort()
-  }, [start])
-  return [Math.max(start.revision, news?.revision ?? 0), news]
+    if (sessionInfo.kind === 'cluster') void subscribe()
+    return () => abortController.abort()
+  }, [sessionInfo])
+  return [Math.max(sessionInfo.revision, liveUpdate?.revision ?? 0), liveUpdate]
 }
 
 /** Read anew from time to time; until then the page adds what it hears itself. */
 function useTimeline(revision: number, isReady: boolean): Timeline | undefined {
-  const { answer } = useAnswer('timeline', isReady ? {} : undefined, Math.floor(revision / 1000))
-  const heard = useRef<{ revision: number; time: number }[]>([])
-  useMemo(() => heard.current.push({ revision, time: Date.now() }), [revision])
+  const { result } = useQuery('timeline', isReady ? {} : undefined, Math.floor(revision / 1000))
+  const observed = useRef<{ revision: number; time: number }[]>([])
+  useMemo(() => observed.current.push({ revision, time: Date.now() }), [revision])
   return useMemo(() => {
-    if (answer === undefined) return undefined
-    const readings = answer.readings.map((one) => ({ ...one }))
-    for (const one of heard.current) addReading(readings, one.revision, one.time)
-    return { ...answer, readings, newest: Math.max(answer.newest, revision) }
-  }, [answer, revision])
+    if (result === undefined) return undefined
+    const observations = result.observations.map((observation) => ({ ...observation }))
+    for (const observation of observed.current)
+      addObservation(observations, observation.revision, observation.time)
+    return { ...result, observations, newest: Math.max(result.newest, revision) }
+  }, [result, revision])
 }
 
-const lookMs = 5000
+const healthPollIntervalMs = 5000
 
 /** Again and again: a member that dies brings no news. */
-function useCluster(start: Start, isReady: boolean): Screen['cluster'] {
-  const [look, setLook] = useState(0)
+function useClusterHealth(sessionInfo: SessionInfo, isReady: boolean): AppState['cluster'] {
+  const [pollCount, setPollCount] = useState(0)
   useEffect(() => {
-    const timer = setInterval(() => setLook((count) => count + 1), lookMs)
+    const timer = setInterval(() => setPollCount((count) => count + 1), healthPollIntervalMs)
     return () => clearInterval(timer)
   }, [])
-  return useAnswer('cluster', start.kind === 'cluster' && isReady ? {} : undefined, look)
+  return useQuery('cluster', sessionInfo.kind === 'cluster' && isReady ? {} : undefined, pollCount)
 }
 
 /** Whoever moves through a list has no time for the past of each key. */
-const historyRestMs = 150
+const historyDebounceMs = 150
 
-function useHistory(
+function useKeyHistory(
   key: string | undefined,
-  { revision, news }: Pick<Screen, 'revision' | 'news'>,
-): Screen['history'] {
-  const isNews = news?.rows === undefined || news.rows.some((row) => row.key === key)
+  { revision, liveUpdate }: Pick<AppState, 'revision' | 'liveUpdate'>,
+): AppState['history'] {
+  const mayHaveChanged =
+    liveUpdate?.rows === undefined || liveUpdate.rows.some((row) => row.key === key)
   const version = useRef(revision)
-  if (isNews) version.current = revision
-  return useAnswer(
+  if (mayHaveChanged) version.current = revision
+  return useQuery(
     'history',
     key === undefined ? undefined : { key },
     version.current,
-    historyRestMs,
+    historyDebounceMs,
   )
 }
 
-const sayMs = 3000
+const toastDurationMs = 3000
 
-interface PageParts {
-  start: Start
-  goTo: Screen['goTo']
+interface AppProps {
+  sessionInfo: SessionInfo
+  openSource: AppState['openSource']
 }
 
-function Page({ start, goTo }: PageParts): JSX.Element {
-  const [address, go] = useAddress(start)
-  const [revision, news] = useNews(start)
-  const listed = useListing(address, news, start)
+function App({ sessionInfo, openSource }: AppProps): JSX.Element {
+  const [route, navigate] = useRoute(sessionInfo)
+  const [revision, liveUpdate] = useLiveUpdates(sessionInfo)
+  const rowList = useListing(route, liveUpdate, sessionInfo)
   const [isReady, setReady] = useState(false)
   // Behind the first picture with rows, which other answers would hold up.
-  const isShown = listed.isHere || listed.error !== undefined
-  useEffect(() => setReady((known) => known || isShown), [isShown])
+  const isListSettled = rowList.isLoaded || rowList.error !== undefined
+  useEffect(() => setReady((previous) => previous || isListSettled), [isListSettled])
   const timeline = useTimeline(revision, isReady)
-  const history = useHistory(address.key, { revision, news })
-  const cluster = useCluster(start, isReady || address.view !== 'keys')
-  const [said, say] = useState('')
-  const [intent, intend] = useState<Intent>()
-  const [editing, edit] = useState<Screen['editing']>()
-  const [command, showCommand] = useState<string>()
-  const [writes, setWrites] = useState<readonly Written[]>(start.writes)
+  const history = useKeyHistory(route.key, { revision, liveUpdate })
+  const cluster = useClusterHealth(sessionInfo, isReady || route.view !== 'keys')
+  const [toast, showToast] = useState('')
+  const [intent, setIntent] = useState<ChangeIntent>()
+  const [editing, setEditing] = useState<AppState['editing']>()
+  const [command, setCommand] = useState<string>()
+  const [writes, setWrites] = useState<readonly WriteResult[]>(sessionInfo.writes)
   useEffect(() => {
-    if (said === '') return undefined
-    const timer = setTimeout(() => say(''), sayMs)
+    if (toast === '') return undefined
+    const timer = setTimeout(() => showToast(''), toastDurationMs)
     return () => clearTimeout(timer)
-  }, [said])
-  const wrote = useCallback((written: Written): void => {
-    setWrites((known) => [written, ...known])
-    intend(undefined)
-    edit(undefined)
-    say(writtenText(written))
+  }, [toast])
+  const onWritten = useCallback((written: WriteResult): void => {
+    setWrites((previous) => [written, ...previous])
+    setIntent(undefined)
+    setEditing(undefined)
+    showToast(formatWriteResult(written))
     // Focus always has a place.
     requestAnimationFrame(() => {
-      if (document.activeElement === document.body) toRows()
+      if (document.activeElement === document.body) focusRows()
     })
   }, [])
-  const screen: Screen = {
-    ...{ start, address, go, goTo, revision, timeline, listed, isReady, history, cluster },
-    ...{ news, say, writes, wrote },
-    ...{ intent, intend, editing, edit, command, showCommand },
+  const app: AppState = {
+    sessionInfo,
+    route,
+    navigate,
+    openSource,
+    revision,
+    timeline,
+    rowList,
+    isReady,
+    history,
+    cluster,
+    liveUpdate,
+    showToast,
+    writes,
+    onWritten,
+    intent,
+    setIntent,
+    editing,
+    setEditing,
+    command,
+    setCommand,
   }
-  const latest = useRef(screen)
-  latest.current = screen
+  const latestApp = useRef(app)
+  latestApp.current = app
   useLayoutEffect(() => {
-    const onKeyDown = (event: KeyboardEvent): void => keyActions(event, latest.current)
+    const onKeyDown = (event: KeyboardEvent): void => handleShortcut(event, latestApp.current)
     addEventListener('keydown', onKeyDown)
     return () => removeEventListener('keydown', onKeyDown)
   }, [])
   useEffect(() => {
-    document.title = `${visible(address.key ?? (address.in || 'tsctl'))} · ${visible(start.name)}`
-  }, [address.key, address.in, start.name])
-  const hasRuler = (address.view === 'keys' || address.view === 'space') && start.revision > 0
+    document.title = `${escapeInvisible(route.key ?? (route.in || 'tsctl'))} · ${escapeInvisible(sessionInfo.name)}`
+  }, [route.key, route.in, sessionInfo.name])
+  const hasTimeline = (route.view === 'keys' || route.view === 'space') && sessionInfo.revision > 0
   return (
-    <ScreenContext.Provider value={screen}>
-      <Head />
-      {hasRuler ? <Ruler /> : <div />}
-      <View />
-      <Foot />
-      <div class={said === '' ? 'said' : 'said on'} role="status">
-        {visible(said)}
+    <AppContext.Provider value={app}>
+      <Header />
+      {hasTimeline ? <TimelineBar /> : <div />}
+      <CurrentView />
+      <Footer />
+      <div class={toast === '' ? 'said' : 'said on'} role="status">
+        {escapeInvisible(toast)}
       </div>
-    </ScreenContext.Provider>
+    </AppContext.Provider>
   )
 }
 
-function writtenText({ written, deleted, left }: Written): string {
-  const done = written + deleted
-  const stayed =
-    left.length === 0 ? '' : `; ${counted(left.length, 'key')} changed meanwhile and left`
-  return `${counted(done, 'key')} ${written === 0 ? 'deleted' : 'written'}${stayed}. u undoes it`
+function formatWriteResult({ undoableWrites, deleted, skippedKeys }: WriteResult): string {
+  const changedCount = undoableWrites + deleted
+  const skippedNote =
+    skippedKeys.length === 0
+      ? ''
+      : `; ${formatCount(skippedKeys.length, 'key')} changed meanwhile and left`
+  return `${formatCount(changedCount, 'key')} ${undoableWrites === 0 ? 'deleted' : 'written'}${skippedNote}. u undoes it`
 }
 
-function View(): JSX.Element {
-  const { address } = useScreen()
+function CurrentView(): JSX.Element {
+  const { route } = useApp()
   const [isTreeOpen, setTreeOpen] = useState(false)
-  switch (address.view) {
+  switch (route.view) {
     case 'space':
-      return <Space />
+      return <SpaceView />
     case 'cluster':
-      return <Cluster />
+      return <ClusterView />
     case 'access':
-      return <Access />
+      return <AccessView />
     case 'keys':
   }
-  const kind = ['keys', address.key === undefined ? '' : 'has-key', isTreeOpen ? 'has-tree' : '']
+  const classNames = [
+    'keys',
+    route.key === undefined ? '' : 'has-key',
+    isTreeOpen ? 'has-tree' : '',
+  ]
   return (
-    <main class={kind.join(' ')}>
-      <Levels />
-      <Edge side="--tree-width" least={140} most={480} />
-      <List isTreeOpen={isTreeOpen} onTree={() => setTreeOpen(!isTreeOpen)} />
-      <Edge side="--list-width" least={300} most={1200} />
-      <Detail />
+    <main class={classNames.join(' ')}>
+      <DirectoryTree />
+      <ColumnResizer cssVariable="--tree-width" minWidth={140} maxWidth={480} />
+      <ListPane isTreeOpen={isTreeOpen} onToggleTree={() => setTreeOpen(!isTreeOpen)} />
+      <ColumnResizer cssVariable="--list-width" minWidth={300} maxWidth={1200} />
+      <DetailPane />
     </main>
   )
 }
 
 /** Between two columns; it can be dragged. */
-function Edge({ side, least, most }: { side: string; least: number; most: number }): JSX.Element {
-  const drag = (event: PointerEvent): void => {
-    const edge = event.currentTarget as HTMLElement
-    const from = edge.previousElementSibling?.getBoundingClientRect().left ?? 0
-    edge.setPointerCapture(event.pointerId)
-    edge.onpointermove = ({ clientX }) => {
-      const width = Math.max(least, Math.min(most, clientX - from))
-      document.documentElement.style.setProperty(side, `${width}px`)
+function ColumnResizer({
+  cssVariable,
+  minWidth,
+  maxWidth,
+}: {
+  cssVariable: string
+  minWidth: number
+  maxWidth: number
+}): JSX.Element {
+  const startDrag = (event: PointerEvent): void => {
+    const handle = event.currentTarget as HTMLElement
+    const columnLeft = handle.previousElementSibling?.getBoundingClientRect().left ?? 0
+    handle.setPointerCapture(event.pointerId)
+    handle.onpointermove = ({ clientX }) => {
+      const width = Math.max(minWidth, Math.min(maxWidth, clientX - columnLeft))
+      document.documentElement.style.setProperty(cssVariable, `${width}px`)
     }
-    edge.onpointerup = () => {
-      edge.onpointermove = null
+    handle.onpointerup = () => {
+      handle.onpointermove = null
     }
   }
-  return <div class="edge" onPointerDown={drag} />
+  return <div class="edge" onPointerDown={startDrag} />
 }
 
-function Foot(): JSX.Element {
-  const { start, address, say, intent, editing, command: ofChange } = useScreen()
+function Footer(): JSX.Element {
+  const { sessionInfo, route, showToast, intent, editing, command: changeCommand } = useApp()
   const isChanging = intent !== undefined || editing !== undefined
-  const command = (isChanging ? ofChange : undefined) ?? sameCommand(address, start)
+  const command = (isChanging ? changeCommand : undefined) ?? equivalentCommand(route, sessionInfo)
   const hints = isChanging
     ? [
         ['Ctrl Enter', 'write'],
         ['Esc', 'leave'],
       ]
-    : address.view !== 'keys'
+    : route.view !== 'keys'
       ? [
           ['Esc', 'back'],
           ['?', 'keys'],
@@ -264,15 +305,15 @@ function Foot(): JSX.Element {
         type="button"
         class="same"
         title="Copy the command that shows the same"
-        onClick={() => void copyText(command).then(() => say('Copied the command'))}
+        onClick={() => void copyText(command).then(() => showToast('Copied the command'))}
       >
-        <span class="dim">$</span> <code>{visible(command)}</code> <Icon name="copy" />
+        <span class="dim">$</span> <code>{escapeInvisible(command)}</code> <Icon name="copy" />
       </button>
       <span class="grow" />
       <span class="hints">
-        {hints.map(([key, what]) => (
+        {hints.map(([key, description]) => (
           <span key={key}>
-            <kbd>{key}</kbd> {what}
+            <kbd>{key}</kbd> {description}
           </span>
         ))}
       </span>
@@ -281,40 +322,41 @@ function Foot(): JSX.Element {
 }
 
 /** What the page is about, as the address says. */
-function Source(): JSX.Element {
-  const [source, setSource] = useState(() => parseAddress(location.hash).of)
+function Root(): JSX.Element {
+  const [source, setSource] = useState(() => parseRoute(location.hash).of)
   useEffect(() => {
-    const follow = (): void => setSource(parseAddress(location.hash).of)
-    addEventListener('popstate', follow)
-    return () => removeEventListener('popstate', follow)
+    const onPopState = (): void => setSource(parseRoute(location.hash).of)
+    addEventListener('popstate', onPopState)
+    return () => removeEventListener('popstate', onPopState)
   }, [])
-  const goTo = useCallback((next: string | undefined): void => {
-    history.pushState(null, '', addressText({ view: 'keys', in: '', of: next }))
+  const openSource = useCallback((next: string | undefined): void => {
+    history.pushState(null, '', formatRoute({ view: 'keys', in: '', of: next }))
     setSource(next)
   }, [])
-  askAbout(source)
-  return <Beginning key={source ?? ''} source={source} goTo={goTo} />
+  setRequestSource(source)
+  return <SessionLoader key={source ?? ''} source={source} openSource={openSource} />
 }
 
 /** Until the source answers. */
-function Beginning({
+function SessionLoader({
   source,
-  goTo,
+  openSource,
 }: {
   source: string | undefined
-  goTo: Screen['goTo']
+  openSource: AppState['openSource']
 }): JSX.Element {
-  const { answer: start, error, isLate } = useAnswer('start', { hasRows: true })
+  const { result: sessionInfo, error, isSlow } = useQuery('start', { includeRows: true })
   // What it was about at first stays; what changes comes by itself.
-  const first = useRef(start)
-  first.current ??= start
-  if (first.current !== undefined) return <Page start={first.current} goTo={goTo} />
+  const firstResult = useRef(sessionInfo)
+  firstResult.current ??= sessionInfo
+  if (firstResult.current !== undefined)
+    return <App sessionInfo={firstResult.current} openSource={openSource} />
   if (error === undefined) {
-    const waiting = `Waiting for ${source === undefined ? 'the cluster' : visible(source)}…`
-    return <main class="blank">{isLate && <p class="dim">{waiting}</p>}</main>
+    const waitingText = `Waiting for ${source === undefined ? 'the cluster' : escapeInvisible(source)}…`
+    return <main class="blank">{isSlow && <p class="dim">{waitingText}</p>}</main>
   }
-  return <NoAnswer source={source} error={error} goTo={goTo} />
+  return <UnavailablePage source={source} error={error} openSource={openSource} />
 }
 
-const place = document.getElementById('app')
-if (place !== null) render(<Source />, place)
+const container = document.getElementById('app')
+if (container !== null) render(<Root />, container)

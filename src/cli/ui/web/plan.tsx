@@ -2,69 +2,80 @@
 // putting back and undoing look the same: shown first, guarded, written, and undone the same way.
 import type { JSX } from 'preact'
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
-import { comparedLines } from '../model/compared-lines.js'
-import { isObject, laidOut } from '../model/json-text.js'
-import type { Intent, Mark, Plan, Value } from '../model/protocol.js'
-import { counted, parts, visible } from '../model/shown.js'
-import { ask } from './ask.js'
-import { Unified } from './difference.js'
-import { Icon } from './parts.js'
-import { isSame, useAnswer, useScreen } from './use.js'
+import { toDiffLines } from '../model/diff-lines.js'
+import { escapeInvisible, formatCount, splitKey } from '../model/format.js'
+import { indentForEditing, isJsonContainer } from '../model/json-layout.js'
+import type { ChangeIntent, ChangeKind, Plan, ValueDetails } from '../model/protocol.js'
+import { callMethod } from './api-client.js'
+import { Icon } from './components.js'
+import { UnifiedDiff } from './diff-view.js'
+import { isJsonEqual, useApp, useQuery } from './hooks.js'
 
-const signs: Readonly<Record<Mark, string>> = { added: '+', changed: '~', deleted: '−' }
+const changeSymbols: Readonly<Record<ChangeKind, string>> = {
+  added: '+',
+  changed: '~',
+  deleted: '−',
+}
 
 /** What is asked for now, and nothing else on this side of the page. */
 export function PlanView(): JSX.Element {
-  const { intent, intend } = useScreen()
-  const { answer, asked, error, isLate } = useAnswer('plan', intent)
+  const { intent, setIntent } = useApp()
+  const { result, params, error, isSlow } = useQuery('plan', intent)
   // Nobody confirms what they have asked for before.
-  const plan = isSame(asked, intent) ? answer : undefined
-  const box = useRef<HTMLElement>(null)
-  useLayoutEffect(() => box.current?.focus(), [plan])
+  const plan = isJsonEqual(params, intent) ? result : undefined
+  const container = useRef<HTMLElement>(null)
+  useLayoutEffect(() => container.current?.focus(), [plan])
   return (
     <section class="detail" aria-label="Change">
       <header>
-        <h1>{plan === undefined ? 'What would change' : visible(plan.title)}</h1>
+        <h1>{plan === undefined ? 'What would change' : escapeInvisible(plan.title)}</h1>
       </header>
-      {plan !== undefined && <p class="facts">{summary(plan)} · nothing is written yet</p>}
-      {isLate && <p class="late">Looking at what is there…</p>}
-      {/* biome-ignore lint/a11y/noNoninteractiveTabindex: it scrolls by keys. */}
-      <section class="shown" ref={box} tabIndex={0} aria-label="Keys that would change">
-        {error === undefined ? <Items plan={plan} /> : <Refused reason={error.message} />}
+      {plan !== undefined && <p class="facts">{summarizePlan(plan)} · nothing is written yet</p>}
+      {isSlow && <p class="late">Looking at what is there…</p>}
+      {/* biome-ignore lint/a11y/noNoninteractiveTabindex: it must be focusable to scroll by keyboard. */}
+      <section class="shown" ref={container} tabIndex={0} aria-label="Keys that would change">
+        {error === undefined ? (
+          <PlanItems plan={plan} />
+        ) : (
+          <RejectionNotice reason={error.message} />
+        )}
       </section>
-      <Doing plan={error === undefined ? plan : undefined} onLeave={() => intend(undefined)} />
+      <PlanActions
+        plan={error === undefined ? plan : undefined}
+        onCancel={() => setIntent(undefined)}
+      />
     </section>
   )
 }
 
-function summary({ items, written, deleted }: Plan): string {
+function summarizePlan({ items, undoableWrites, deleted }: Plan): string {
   const added = items.filter(({ mark }) => mark === 'added').length
-  const changed = written - added
-  const said = [
+  const changed = undoableWrites - added
+  const phrases = [
     ...(added > 0 ? [`${added} to write again`] : []),
     ...(changed > 0 ? [`${changed} to change`] : []),
     ...(deleted > 0 ? [`${deleted} to delete`] : []),
   ]
-  return said.join(', ') || 'nothing to change'
+  return phrases.join(', ') || 'nothing to change'
 }
 
-function Items({ plan }: { plan: Plan | undefined }): JSX.Element | null {
+function PlanItems({ plan }: { plan: Plan | undefined }): JSX.Element | null {
   if (plan === undefined) return null
-  const more = plan.written + plan.deleted - plan.items.length
+  const omittedCount = plan.undoableWrites + plan.deleted - plan.items.length
   return (
     <div class="items">
-      {plan.items.map(({ key, mark, words }) => (
+      {plan.items.map(({ key, mark, summary }) => (
         <div class={`item ${mark}`} key={key}>
-          <i>{signs[mark]}</i>
-          <span class="key" title={visible(key)}>
-            <span class="dim">{visible(parts(key)[0])}</span>
-            {visible(parts(key)[1])}
+          <i>{changeSymbols[mark]}</i>
+          <span class="key" title={escapeInvisible(key)}>
+            <span class="dim">{escapeInvisible(splitKey(key)[0])}</span>
+            {escapeInvisible(splitKey(key)[1])}
           </span>
-          <span class="words">{visible(words)}</span>
+          <span class="words">{escapeInvisible(summary)}</span>
         </div>
       ))}
-      {plan.items.length === 1 && <Unified lines={comparedLines(plan.lines)} />}
-      {more > 0 && <p class="dim">and {counted(more, 'more key')}</p>}
+      {plan.items.length === 1 && <UnifiedDiff lines={toDiffLines(plan.lines)} />}
+      {omittedCount > 0 && <p class="dim">and {formatCount(omittedCount, 'more key')}</p>}
       {plan.notes.map((note) => (
         <p class="dim" key={note}>
           {note}
@@ -74,30 +85,36 @@ function Items({ plan }: { plan: Plan | undefined }): JSX.Element | null {
   )
 }
 
-const Refused = ({ reason }: { reason: string }): JSX.Element => (
+const RejectionNotice = ({ reason }: { reason: string }): JSX.Element => (
   <p class="notice warning" role="alert">
-    <Icon name="lock" /> {visible(reason)}
+    <Icon name="lock" /> {escapeInvisible(reason)}
   </p>
 )
 
 /** The guard in words, and the button. A plan that is refused has none. */
-function Doing({ plan, onLeave }: { plan: Plan | undefined; onLeave(): void }): JSX.Element {
-  const { wrote, say, showCommand } = useScreen()
+function PlanActions({
+  plan,
+  onCancel,
+}: {
+  plan: Plan | undefined
+  onCancel(): void
+}): JSX.Element {
+  const { onWritten, showToast, setCommand } = useApp()
   const [isWriting, setWriting] = useState(false)
-  useEffect(() => showCommand(plan?.command), [plan?.command, showCommand])
-  const count = (plan?.written ?? 0) + (plan?.deleted ?? 0)
+  useEffect(() => setCommand(plan?.command), [plan?.command, setCommand])
+  const count = (plan?.undoableWrites ?? 0) + (plan?.deleted ?? 0)
   const write = (): void => {
     if (plan === undefined || isWriting) return
     setWriting(true)
-    ask('write', { plan: plan.id })
-      .then(wrote, (error: Error) => say(error.message))
+    callMethod('write', { plan: plan.id })
+      .then(onWritten, (error: Error) => showToast(error.message))
       .finally(() => setWriting(false))
   }
   const isDeleting = plan !== undefined && plan.deleted > 0
-  const name = isDeleting && plan.written === 0 ? 'Delete' : 'Write'
+  const verb = isDeleting && plan.undoableWrites === 0 ? 'Delete' : 'Write'
   return (
     <div class="doing">
-      {plan?.refusal !== undefined && <Refused reason={plan.refusal} />}
+      {plan?.refusal !== undefined && <RejectionNotice reason={plan.refusal} />}
       {plan !== undefined && plan.refusal === undefined && count > 0 && (
         <p class="dim">A key is written only if it is still as shown here. It can be undone.</p>
       )}
@@ -110,10 +127,10 @@ function Doing({ plan, onLeave }: { plan: Plan | undefined; onLeave(): void }): 
             disabled={isWriting}
             onClick={write}
           >
-            {name} {counted(count, 'key')} <kbd>Ctrl Enter</kbd>
+            {verb} {formatCount(count, 'key')} <kbd>Ctrl Enter</kbd>
           </button>
         )}
-        <button type="button" onClick={onLeave}>
+        <button type="button" onClick={onCancel}>
           Leave
         </button>
       </p>
@@ -122,56 +139,61 @@ function Doing({ plan, onLeave }: { plan: Plan | undefined; onLeave(): void }): 
 }
 
 /** Between the last letter and the look at what it would do. */
-const pauseMs = 250
+const planDebounceMs = 250
 
 /** The text as it stands, what it was made of, and what writing it would do. */
-function useDraft(value: Value | undefined) {
-  const { address, news } = useScreen()
-  const [name, setName] = useState(value?.key ?? address.in)
+function useDraft(value: ValueDetails | undefined) {
+  const { route, liveUpdate } = useApp()
+  const [name, setName] = useState(value?.key ?? route.in)
   // Its layout is for whoever edits it; what is written is laid out as it was.
-  const [layout] = useState(() => laidOut(value?.stored ?? ''))
+  const [layout] = useState(() => indentForEditing(value?.stored ?? ''))
   const [text, setText] = useState(layout?.text ?? value?.stored ?? '')
   const [base, setBase] = useState({ revision: value?.revision ?? 0, stored: value?.stored ?? '' })
-  const [intent, setIntent] = useState<Intent>()
+  const [intent, setIntent] = useState<ChangeIntent>()
   const isNew = value === undefined
-  const stored = layout?.stored(text) ?? text
+  const stored = layout?.toStored(text) ?? text
   useEffect(() => {
-    const isNothing = isNew ? name === '' || name.endsWith('/') : stored === base.stored
-    if (isNothing) {
+    const hasNothingToWrite = isNew ? name === '' || name.endsWith('/') : stored === base.stored
+    if (hasNothingToWrite) {
       setIntent(undefined)
       return undefined
     }
     const { revision } = base
-    const put = { what: 'put', key: name, value: stored, revision } as const
-    const timer = setTimeout(() => setIntent(put), pauseMs)
+    const putIntent = { what: 'put', key: name, value: stored, revision } as const
+    const timer = setTimeout(() => setIntent(putIntent), planDebounceMs)
     return () => clearTimeout(timer)
   }, [name, stored, base, isNew])
-  const { answer, asked, error } = useAnswer('plan', intent, news?.revision)
-  const isCurrent = asked?.what === 'put' && asked.value === stored && asked.key === name
+  const { result, params, error } = useQuery('plan', intent, liveUpdate?.revision)
+  const isCurrent = params?.what === 'put' && params.value === stored && params.key === name
   return {
-    ...{ name, setName, text, setText, setBase, isNew },
+    name,
+    setName,
+    text,
+    setText,
+    setBase,
+    isNew,
     isChanged: stored !== base.stored,
-    isBroken: isObject(base.stored) && !isObject(stored),
+    breaksJson: isJsonContainer(base.stored) && !isJsonContainer(stored),
     /** What somebody else has written meanwhile. */
-    theirs: value !== undefined && value.revision !== base.revision ? value : undefined,
-    shown: intent === undefined ? undefined : answer,
-    plan: isCurrent && error === undefined ? answer : undefined,
+    conflictingValue: value !== undefined && value.revision !== base.revision ? value : undefined,
+    displayedPlan: intent === undefined ? undefined : result,
+    plan: isCurrent && error === undefined ? result : undefined,
     refusal: intent === undefined ? undefined : error?.message,
   }
 }
 
 /** A value in a field, with its plan below. Undefined: a new key. */
-export function Editor({ value }: { value: Value | undefined }): JSX.Element {
-  const { edit, say } = useScreen()
+export function Editor({ value }: { value: ValueDetails | undefined }): JSX.Element {
+  const { setEditing, showToast } = useApp()
   const draft = useDraft(value)
-  const { name, text, theirs, isNew } = draft
-  const field = useRef<HTMLTextAreaElement>(null)
-  const first = useRef<HTMLInputElement>(null)
+  const { name, text, conflictingValue, isNew } = draft
+  const valueField = useRef<HTMLTextAreaElement>(null)
+  const nameField = useRef<HTMLInputElement>(null)
   // At once: somebody may go on typing.
-  useLayoutEffect(() => (isNew ? first : field).current?.focus(), [isNew])
-  const leave = (): void => {
-    edit(undefined)
-    if (draft.isChanged) say('Your text was not written')
+  useLayoutEffect(() => (isNew ? nameField : valueField).current?.focus(), [isNew])
+  const cancel = (): void => {
+    setEditing(undefined)
+    if (draft.isChanged) showToast('Your text was not written')
   }
   return (
     <section class="detail editor" aria-label={isNew ? 'New key' : 'Edit'}>
@@ -179,7 +201,7 @@ export function Editor({ value }: { value: Value | undefined }): JSX.Element {
         {isNew ? (
           <input
             class="mono"
-            ref={first}
+            ref={nameField}
             value={name}
             aria-label="Name of the new key"
             spellcheck={false}
@@ -187,52 +209,57 @@ export function Editor({ value }: { value: Value | undefined }): JSX.Element {
           />
         ) : (
           <h1>
-            <span class="dim">{visible(parts(name)[0])}</span>
-            {visible(parts(name)[1])}
+            <span class="dim">{escapeInvisible(splitKey(name)[0])}</span>
+            {escapeInvisible(splitKey(name)[1])}
           </h1>
         )}
       </header>
-      {theirs !== undefined && (
-        <Conflict
-          onTake={() => {
-            draft.setText(laidOut(theirs.stored)?.text ?? theirs.stored)
-            draft.setBase(theirs)
+      {conflictingValue !== undefined && (
+        <ConflictNotice
+          onAcceptTheirs={() => {
+            draft.setText(
+              indentForEditing(conflictingValue.stored)?.text ?? conflictingValue.stored,
+            )
+            draft.setBase(conflictingValue)
           }}
-          onWriteOver={() => draft.setBase(theirs)}
+          onOverwrite={() => draft.setBase(conflictingValue)}
         />
       )}
       <textarea
-        ref={field}
+        ref={valueField}
         value={text}
         aria-label="Value"
         spellcheck={false}
         onInput={({ currentTarget }) => draft.setText(currentTarget.value)}
       />
       <div class="shown">
-        {draft.isBroken && (
+        {draft.breaksJson && (
           <p class="notice warning">
             <Icon name="warning" /> This was JSON, and is not any more.
           </p>
         )}
-        {draft.refusal === undefined || theirs !== undefined ? (
-          <Items plan={draft.shown} />
+        {draft.refusal === undefined || conflictingValue !== undefined ? (
+          <PlanItems plan={draft.displayedPlan} />
         ) : (
-          <Refused reason={draft.refusal} />
+          <RejectionNotice reason={draft.refusal} />
         )}
       </div>
-      <Doing plan={theirs === undefined ? draft.plan : undefined} onLeave={leave} />
+      <PlanActions
+        plan={conflictingValue === undefined ? draft.plan : undefined}
+        onCancel={cancel}
+      />
     </section>
   )
 }
 
-const Conflict = (answers: { onTake(): void; onWriteOver(): void }): JSX.Element => (
+const ConflictNotice = (props: { onAcceptTheirs(): void; onOverwrite(): void }): JSX.Element => (
   <p class="notice warning" role="alert">
     Somebody else has changed this key meanwhile.
     <span class="grow" />
-    <button type="button" onClick={answers.onTake}>
+    <button type="button" onClick={props.onAcceptTheirs}>
       Take theirs
     </button>
-    <button type="button" onClick={answers.onWriteOver}>
+    <button type="button" onClick={props.onOverwrite}>
       Write over it
     </button>
   </p>

@@ -2,115 +2,130 @@
 // as areas and as a list.
 import type { JSX } from 'preact'
 import { useEffect, useRef, useState } from 'preact/hooks'
-import type { Space as Answer, DatabaseCopy, DatabaseFile, Usage } from '../model/protocol.js'
-import { number, parts, size, visible } from '../model/shown.js'
-import { ask } from './ask.js'
-import { Crumbs, keysText, Problem } from './parts.js'
-import { type Rectangle, squares } from './squares.js'
-import { useAnswer, useScreen } from './use.js'
+import { escapeInvisible, formatNumber, formatSize, splitKey } from '../model/format.js'
+import type {
+  DatabaseCopy,
+  DatabaseFile,
+  SpaceUsage as SpaceResult,
+  Usage,
+} from '../model/protocol.js'
+import { callMethod } from './api-client.js'
+import { Breadcrumbs, ErrorMessage, formatKeyCount } from './components.js'
+import { useApp, useQuery } from './hooks.js'
+import { layOutTreemap, type Rectangle } from './treemap.js'
 
-const whole = ({ bytes, pastBytes = 0 }: Usage): number => bytes + pastBytes
+const totalBytes = ({ bytes, pastBytes = 0 }: Usage): number => bytes + pastBytes
 
-export function Space(): JSX.Element {
-  const { address } = useScreen()
+export function SpaceView(): JSX.Element {
+  const { route } = useApp()
   /** Of the copy that tells of old revisions; undefined: nobody has asked for it. */
-  const [copied, setCopied] = useState<number>()
-  const asked = { prefix: address.in, at: address.at }
-  const { answer, error, isLate } = useAnswer('space', asked, copied)
-  const { answer: file } = useAnswer('file', {}, copied)
+  const [copyRevision, setCopyRevision] = useState<number>()
+  const params = { prefix: route.in, at: route.at }
+  const { result, error, isSlow } = useQuery('space', params, copyRevision)
+  const { result: file } = useQuery('file', {}, copyRevision)
   if (error !== undefined) {
     return (
       <main>
-        <Problem error={error} />
+        <ErrorMessage error={error} />
       </main>
     )
   }
-  const hasPast = answer?.total.pastBytes !== undefined
+  const hasOldRevisions = result?.total.pastBytes !== undefined
   return (
     <main class="space">
-      {file !== undefined && answer !== undefined && <File file={file} keys={answer.total.bytes} />}
+      {file !== undefined && result !== undefined && (
+        <DatabaseFileBar file={file} keyBytes={result.total.bytes} />
+      )}
       <div class="bar">
-        <Crumbs prefix={address.in} />
+        <Breadcrumbs prefix={route.in} />
         <span class="grow" />
-        {isLate && <span class="late">Adding up the sizes…</span>}
-        {file?.copy !== undefined && <OldRevisions copy={file.copy} onRead={setCopied} />}
-        {hasPast && (
+        {isSlow && <span class="late">Adding up the sizes…</span>}
+        {file?.copy !== undefined && (
+          <OldRevisionsButton copy={file.copy} onDownloaded={setCopyRevision} />
+        )}
+        {hasOldRevisions && (
           <span class="shares dim">
             <i />
             <i />
             <i /> share of old revisions
           </span>
         )}
-        {answer !== undefined && (
+        {result !== undefined && (
           <span class="dim">
-            {size(whole(answer.total))} in {keysText(answer.total.keyCount)}
+            {formatSize(totalBytes(result.total))} in {formatKeyCount(result.total.keyCount)}
           </span>
         )}
       </div>
-      {answer !== undefined && <Areas answer={answer} />}
-      {answer !== undefined && <Names answer={answer} />}
+      {result !== undefined && <Treemap result={result} />}
+      {result !== undefined && <UsageList result={result} />}
     </main>
   )
 }
 
 /** Asked for only by a person who has read what it takes. */
-function OldRevisions({
+function OldRevisionsButton({
   copy: { name, role, size: bytes, revision },
-  onRead,
+  onDownloaded,
 }: {
   copy: DatabaseCopy
-  onRead(revision: number): void
+  onDownloaded(revision: number): void
 }): JSX.Element {
-  const { say } = useScreen()
-  const [isReading, setReading] = useState(false)
-  const read = (): void => {
-    setReading(true)
-    ask('oldRevisions', {})
+  const { showToast } = useApp()
+  const [isDownloading, setDownloading] = useState(false)
+  const download = (): void => {
+    setDownloading(true)
+    callMethod('oldRevisions', {})
       .then(
-        (answer) => onRead(answer.revision),
-        (error: Error) => say(error.message),
+        (result) => onDownloaded(result.revision),
+        (error: Error) => showToast(error.message),
       )
-      .finally(() => setReading(false))
+      .finally(() => setDownloading(false))
   }
-  const where = `${size(bytes)} from ${visible(name)}, ${role === 'leader' ? 'the' : 'a'} ${role}`
+  const downloadText = `${formatSize(bytes)} from ${escapeInvisible(name)}, ${role === 'leader' ? 'the' : 'a'} ${role}`
   return (
     <>
       {revision !== undefined && <span class="dim">as at revision {revision}</span>}
       <button
         type="button"
-        disabled={isReading}
+        disabled={isDownloading}
         title="Only the whole database of a member shows which keys the old revisions belong to"
-        onClick={read}
+        onClick={download}
       >
-        {isReading
-          ? `Reading ${where}…`
-          : `${revision === undefined ? 'Show old revisions' : 'Again'}: reads ${where}`}
+        {isDownloading
+          ? `Reading ${downloadText}…`
+          : `${revision === undefined ? 'Show old revisions' : 'Again'}: reads ${downloadText}`}
       </button>
     </>
   )
 }
 
 /** The parts of the file, each with what gives it free. */
-function File({ file, keys }: { file: DatabaseFile; keys: number }): JSX.Element {
-  const { address } = useScreen()
+function DatabaseFileBar({
+  file,
+  keyBytes,
+}: {
+  file: DatabaseFile
+  keyBytes: number
+}): JSX.Element {
+  const { route } = useApp()
   const { inUse, quota } = file
-  const isAll = address.in === ''
-  const now = isAll ? Math.min(keys, inUse) : 0
-  const pieces = [
-    ...(isAll ? [['keys', now, 'keys', 'what is stored now'] as const] : []),
-    isAll
-      ? (['old', inUse - now, 'old revisions and tables', 'go with a compaction'] as const)
+  const isRoot = route.in === ''
+  const currentBytes = isRoot ? Math.min(keyBytes, inUse) : 0
+  const segments = [
+    ...(isRoot ? [['keys', currentBytes, 'keys', 'what is stored now'] as const] : []),
+    isRoot
+      ? (['old', inUse - currentBytes, 'old revisions and tables', 'go with a compaction'] as const)
       : (['old', inUse, 'in use', ''] as const),
     ['free', file.size - inUse, 'free pages', 'go with defrag'] as const,
     // Servers before 3.6 do not tell it.
     ...(quota === undefined
       ? []
-      : [['room', Math.max(0, quota - file.size), `left of ${size(quota)}`, ''] as const]),
+      : [['room', Math.max(0, quota - file.size), `left of ${formatSize(quota)}`, ''] as const]),
   ]
   return (
     <section class="file" aria-label="The database file">
       <div class="whole" aria-hidden="true">
-        {pieces.map(([kind, bytes]) => (
+        {segments.map(([kind, bytes]) => (
           <i
             key={kind}
             class={kind}
@@ -119,9 +134,9 @@ function File({ file, keys }: { file: DatabaseFile; keys: number }): JSX.Element
         ))}
       </div>
       <p class="legend">
-        {pieces.map(([kind, bytes, name, how]) => (
+        {segments.map(([kind, bytes, name, hint]) => (
           <span key={kind}>
-            <i class={kind} /> {size(bytes)} {name} <span class="dim">{how}</span>
+            <i class={kind} /> {formatSize(bytes)} {name} <span class="dim">{hint}</span>
           </span>
         ))}
       </p>
@@ -129,65 +144,68 @@ function File({ file, keys }: { file: DatabaseFile; keys: number }): JSX.Element
   )
 }
 
-function useGoTo(): (name: string) => void {
-  const { go } = useScreen()
+function useOpenEntry(): (name: string) => void {
+  const { navigate } = useApp()
   return (name) => {
-    if (name.endsWith('/')) go({ in: name }, true)
-    else go({ view: 'keys', in: parts(name)[0], key: name }, true)
+    if (name.endsWith('/')) navigate({ in: name }, true)
+    else navigate({ view: 'keys', in: splitKey(name)[0], key: name }, true)
   }
 }
 
-const divided = (all: readonly Usage[], room: Pick<Rectangle, 'width' | 'height'>) =>
-  squares(
-    all.toSorted((one, other) => whole(other) - whole(one)),
-    whole,
-    room,
+const layOutEntries = (entries: readonly Usage[], bounds: Pick<Rectangle, 'width' | 'height'>) =>
+  layOutTreemap(
+    entries.toSorted((a, b) => totalBytes(b) - totalBytes(a)),
+    totalBytes,
+    bounds,
   )
 
-function Areas({ answer: { names, rest } }: { answer: Answer }): JSX.Element {
-  const box = useRef<HTMLDivElement>(null)
-  const [room, setRoom] = useState({ width: 0, height: 0 })
-  const goTo = useGoTo()
+function Treemap({ result: { names, rest } }: { result: SpaceResult }): JSX.Element {
+  const container = useRef<HTMLDivElement>(null)
+  const [bounds, setBounds] = useState({ width: 0, height: 0 })
+  const openEntry = useOpenEntry()
   useEffect(() => {
-    const element = box.current
+    const element = container.current
     if (element === null) return undefined
     const measure = (): void =>
-      setRoom({ width: element.clientWidth, height: element.clientHeight })
+      setBounds({ width: element.clientWidth, height: element.clientHeight })
     const observer = new ResizeObserver(measure)
     observer.observe(element)
     return () => observer.disconnect()
   }, [])
-  const area = (
+  const renderTile = (
     usage: Usage,
     isInner: boolean,
     { x, y, width, height }: DOMRectInit,
   ): JSX.Element => {
     const [w, h] = [Math.max(1, (width ?? 1) - 1), Math.max(1, (height ?? 1) - 1)]
-    const below = !isInner && w > 90 && h > 60 ? (usage.below ?? []) : []
-    const old = Math.min(40, (60 * (usage.pastBytes ?? 0)) / Math.max(1, whole(usage)))
-    const place = { left: `${x}px`, top: `${y}px`, width: `${w}px`, height: `${h}px` }
+    const children = !isInner && w > 90 && h > 60 ? (usage.children ?? []) : []
+    const oldRevisionTint = Math.min(
+      40,
+      (60 * (usage.pastBytes ?? 0)) / Math.max(1, totalBytes(usage)),
+    )
+    const tileStyle = { left: `${x}px`, top: `${y}px`, width: `${w}px`, height: `${h}px` }
     if (usage.name === '') {
       return (
-        <div class="area rest" key="" style={place}>
-          {w > 110 && h > 18 && `${size(whole(usage))} in smaller names`}
+        <div class="area rest" key="" style={tileStyle}>
+          {w > 110 && h > 18 && `${formatSize(totalBytes(usage))} in smaller names`}
         </div>
       )
     }
     return (
-      <div class="area" key={usage.name} style={{ ...place, '--old': `${old}%` }}>
+      <div class="area" key={usage.name} style={{ ...tileStyle, '--old': `${oldRevisionTint}%` }}>
         <button
           type="button"
           tabIndex={isInner ? -1 : 0}
-          title={titleOf(usage)}
-          onClick={() => goTo(usage.name)}
+          title={tileTooltip(usage)}
+          onClick={() => openEntry(usage.name)}
         >
-          {w > 38 && h > 18 && <b>{visible(parts(usage.name)[1].replace(/\/$/, ''))}</b>}
-          {w > 110 && h > 18 && <span> {size(whole(usage))}</span>}
+          {w > 38 && h > 18 && <b>{escapeInvisible(splitKey(usage.name)[1].replace(/\/$/, ''))}</b>}
+          {w > 110 && h > 18 && <span> {formatSize(totalBytes(usage))}</span>}
         </button>
-        {below.length > 0 && (
+        {children.length > 0 && (
           <div class="inner">
-            {divided(below, { width: w - 6, height: h - 24 }).map(([one, rect]) =>
-              area(one, true, rect),
+            {layOutEntries(children, { width: w - 6, height: h - 24 }).map(([child, rect]) =>
+              renderTile(child, true, rect),
             )}
           </div>
         )}
@@ -195,42 +213,44 @@ function Areas({ answer: { names, rest } }: { answer: Answer }): JSX.Element {
     )
   }
   return (
-    <div class="areas" ref={box}>
-      {divided([...names, rest], room).map(([usage, rect]) => area(usage, false, rect))}
+    <div class="areas" ref={container}>
+      {layOutEntries([...names, rest], bounds).map(([usage, rect]) =>
+        renderTile(usage, false, rect),
+      )}
     </div>
   )
 }
 
-function titleOf({ name, bytes, keyCount, pastBytes }: Usage): string {
-  const past = pastBytes ? `\n${size(pastBytes)} in old revisions` : ''
-  return `${visible(name)}\n${size(bytes)} in ${keysText(keyCount)}${past}`
+function tileTooltip({ name, bytes, keyCount, pastBytes }: Usage): string {
+  const oldRevisionsText = pastBytes ? `\n${formatSize(pastBytes)} in old revisions` : ''
+  return `${escapeInvisible(name)}\n${formatSize(bytes)} in ${formatKeyCount(keyCount)}${oldRevisionsText}`
 }
 
-function Names({ answer: { names, rest } }: { answer: Answer }): JSX.Element {
-  const { address } = useScreen()
-  const goTo = useGoTo()
-  const largest = Math.max(1, ...names.map(whole))
-  const hasPast = names.some(({ pastBytes }) => pastBytes !== undefined)
+function UsageList({ result: { names, rest } }: { result: SpaceResult }): JSX.Element {
+  const { route } = useApp()
+  const openEntry = useOpenEntry()
+  const largest = Math.max(1, ...names.map(totalBytes))
+  const hasOldRevisions = names.some(({ pastBytes }) => pastBytes !== undefined)
   return (
-    <div class={hasPast ? 'usage with-past' : 'usage'}>
+    <div class={hasOldRevisions ? 'usage with-past' : 'usage'}>
       <div class="heads">
         <span>Name</span>
         <span class="figure">Keys</span>
-        {hasPast && <span class="figure">Old</span>}
+        {hasOldRevisions && <span class="figure">Old</span>}
         <span class="figure">Size</span>
       </div>
       {names.map((usage) => (
-        <button type="button" class="name" key={usage.name} onClick={() => goTo(usage.name)}>
-          <i style={{ width: `${(100 * whole(usage)) / largest}%` }} />
-          <span class="mono">{visible(usage.name.slice(address.in.length))}</span>
-          <span class="figure dim">{number(usage.keyCount)}</span>
-          {hasPast && (
-            <span class="figure dim">{usage.pastBytes ? size(usage.pastBytes) : ''}</span>
+        <button type="button" class="name" key={usage.name} onClick={() => openEntry(usage.name)}>
+          <i style={{ width: `${(100 * totalBytes(usage)) / largest}%` }} />
+          <span class="mono">{escapeInvisible(usage.name.slice(route.in.length))}</span>
+          <span class="figure dim">{formatNumber(usage.keyCount)}</span>
+          {hasOldRevisions && (
+            <span class="figure dim">{usage.pastBytes ? formatSize(usage.pastBytes) : ''}</span>
           )}
-          <span class="figure">{size(usage.bytes)}</span>
+          <span class="figure">{formatSize(usage.bytes)}</span>
         </button>
       ))}
-      {rest.keyCount > 0 && <p class="dim">and {keysText(rest.keyCount)} in smaller names</p>}
+      {rest.keyCount > 0 && <p class="dim">and {formatKeyCount(rest.keyCount)} in smaller names</p>}
     </div>
   )
 }

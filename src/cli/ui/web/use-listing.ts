@@ -2,272 +2,294 @@
 // there. The rows before stay until the first new ones are here.
 import { useCallback, useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
 import {
-  indexOf,
-  isWhole,
+  emptyListing,
+  indexOfKey,
+  isFullyLoaded,
   type Listing,
-  missingPage,
-  noRows,
-  outdated,
-  pageWith,
+  markStale,
+  nextPageToLoad,
+  pageToLoadForKey,
   rowsBetween,
   withChanges,
   withCount,
   withPage,
 } from '../model/listing.js'
-import type { News, Row, Rows, RowsAsked, Start } from '../model/protocol.js'
-import type { Address } from './address.js'
-import { ask, askOn, mayAnswerLater, pauseMs } from './ask.js'
+import type { LiveUpdate, Row, RowPage, RowsParams, SessionInfo } from '../model/protocol.js'
+import { callMethod, callStream, isRetryable, retryDelayMs } from './api-client.js'
+import type { Route } from './route.js'
 
-interface State {
+interface ListingState {
   /** What the rows are about. */
   readonly id: string
   readonly listing: Listing
   /** Every change up to this one is in the rows. */
   readonly revision: number
   /** Of a search: how many keys it has looked at, and whether it still looks. */
-  readonly search: { lookedAt: number; isDone: boolean } | undefined
+  readonly search: { scannedCount: number; isDone: boolean } | undefined
   readonly error: Error | undefined
 }
 
-export interface Listed extends Omit<State, 'id' | 'revision'> {
+export interface RowListState extends Omit<ListingState, 'id' | 'revision'> {
   /** False: the first rows are still to come, and what is here is about something else. */
-  readonly isHere: boolean
+  readonly isLoaded: boolean
   /** Says which rows are looked at, so that they come. */
-  look(from: number, to: number): void
+  setVisibleRange(from: number, to: number): void
   /** Asks once more for what was refused. */
-  again(): void
+  retry(): void
 }
 
-type About = Pick<Address, 'in' | 'at' | 'find' | 'isOnlyChanged'>
+type ListingQuery = Pick<Route, 'in' | 'at' | 'find' | 'isOnlyChanged'>
 
-const idOf = ({ in: prefix, at, find, isOnlyChanged }: About): string =>
+const queryId = ({ in: prefix, at, find, isOnlyChanged }: ListingQuery): string =>
   JSON.stringify([prefix, at, find, isOnlyChanged])
 
-export function useListing(address: Address, news: News | undefined, start: Start): Listed {
-  const id = idOf(address)
-  const [state, setState] = useState(() => firstState(start))
-  const lister = useRef<Lister | undefined>(undefined)
+export function useListing(
+  route: Route,
+  liveUpdate: LiveUpdate | undefined,
+  sessionInfo: SessionInfo,
+): RowListState {
+  const id = queryId(route)
+  const [state, setState] = useState(() => initialState(sessionInfo))
+  const loaderRef = useRef<ListingLoader | undefined>(undefined)
   useLayoutEffect(() => {
     // Of what was shown before nobody has followed the changes.
-    const known = lister.current === undefined ? state : nowhere
-    const key = address.key ?? lister.current?.keyInSight(address)
-    const own = new Lister({ ...address, key }, setState, known)
-    lister.current = own
-    own.begin()
-    return () => own.close()
+    const existingState = loaderRef.current === undefined ? state : emptyState
+    const key = route.key ?? loaderRef.current?.firstVisibleKey(route)
+    const loader = new ListingLoader({ ...route, key }, setState, existingState)
+    loaderRef.current = loader
+    loader.start()
+    return () => loader.close()
   }, [id])
-  useLayoutEffect(() => lister.current?.goTo(address.key), [id, address.key])
+  useLayoutEffect(() => loaderRef.current?.goToKey(route.key), [id, route.key])
   useEffect(() => {
-    if (news !== undefined) lister.current?.hear(news)
-  }, [news])
-  const look = useCallback((from: number, to: number): void => {
-    lister.current?.look({ from, to })
+    if (liveUpdate !== undefined) loaderRef.current?.applyLiveUpdate(liveUpdate)
+  }, [liveUpdate])
+  const setVisibleRange = useCallback((from: number, to: number): void => {
+    loaderRef.current?.setVisibleRange({ from, to })
   }, [])
-  return { ...state, isHere: state.id === id, look, again: () => lister.current?.begin() }
+  return {
+    ...state,
+    isLoaded: state.id === id,
+    setVisibleRange,
+    retry: () => loaderRef.current?.start(),
+  }
 }
 
 /** A search tells no revision. */
-const noAnswer = { hasMore: false, revision: 0, skipped: 0, after: undefined }
+const pageDefaults = { hasMore: false, revision: 0, skipped: 0, after: undefined }
 
-const nothing = { listing: noRows, revision: 0, search: undefined, error: undefined }
-const nowhere: State = { ...nothing, id: '' }
+const emptyFields = { listing: emptyListing, revision: 0, search: undefined, error: undefined }
+const emptyState: ListingState = { ...emptyFields, id: '' }
 
 /** The first rows have come with the page. */
-function firstState({ prefix, at, rows }: Start): State {
-  if (rows === undefined) return nowhere
-  const id = idOf({ in: prefix, at })
-  return { ...nothing, id, listing: withPage(noRows, 0, rows), revision: rows.revision }
+function initialState({ prefix, at, rows }: SessionInfo): ListingState {
+  if (rows === undefined) return emptyState
+  const id = queryId({ in: prefix, at })
+  return { ...emptyFields, id, listing: withPage(emptyListing, 0, rows), revision: rows.revision }
 }
 
 /** Looking at a list anew after each change of a busy cluster would be all that a page does. */
-const restMs = 1000
+const minReloadDelayMs = 1000
 
 /** After an answer that took long, the cluster has its peace for so many times as long. */
-const restShare = 5
+const reloadBackoffFactor = 5
 
 /** Of one address, until another one is looked at. */
-class Lister {
-  readonly #about: About
-  readonly #show: (state: State) => void
-  readonly #gone = new AbortController()
-  #state: State
-  #seen = { from: 0, to: 0 }
+class ListingLoader {
+  readonly #query: ListingQuery
+  readonly #publish: (state: ListingState) => void
+  readonly #abortController = new AbortController()
+  #state: ListingState
+  #visibleRange = { from: 0, to: 0 }
   /** The key that somebody goes to. */
-  #wanted: string | undefined
-  #isAsking = false
+  #targetKey: string | undefined
+  #isLoading = false
   #isCounted = false
-  #isOld = false
+  #isReloadScheduled = false
   /** When there may be another look after a change. */
-  #restedAt = 0
-  #again: ReturnType<typeof setTimeout> | undefined
+  #nextReloadAtMs = 0
+  #retryTimer: ReturnType<typeof setTimeout> | undefined
   /** News that came while rows were on their way, which may be older. */
-  #meanwhile: News[] = []
+  #updatesDuringLoad: LiveUpdate[] = []
 
-  constructor(about: About & Pick<Address, 'key'>, show: (state: State) => void, known: State) {
-    this.#about = about
-    this.#wanted = about.key
-    this.#show = show
-    const id = idOf(about)
-    this.#state = known.id === id ? known : { ...nothing, id }
+  constructor(
+    query: ListingQuery & Pick<Route, 'key'>,
+    publish: (state: ListingState) => void,
+    existingState: ListingState,
+  ) {
+    this.#query = query
+    this.#targetKey = query.key
+    this.#publish = publish
+    const id = queryId(query)
+    this.#state = existingState.id === id ? existingState : { ...emptyFields, id }
   }
 
-  begin(): void {
-    const { find } = this.#about
+  start(): void {
+    const { find } = this.#query
     // The first rows have come with the page: the next ones wait until these are on the screen.
-    if (this.#state.listing !== noRows) return
-    const work = find === undefined ? this.#page() : this.#search(find)
-    work.catch((error: Error) => {
-      if (this.#gone.signal.aborted) return
-      this.#set({ error })
-      if (mayAnswerLater(error)) setTimeout(() => this.begin(), pauseMs)
+    if (this.#state.listing !== emptyListing) return
+    const loading = find === undefined ? this.#loadMissingPages() : this.#search(find)
+    loading.catch((error: Error) => {
+      if (this.#abortController.signal.aborted) return
+      this.#updateState({ error })
+      if (isRetryable(error)) setTimeout(() => this.start(), retryDelayMs)
     })
   }
 
-  look(seen: { from: number; to: number }): void {
-    this.#seen = seen
+  setVisibleRange(visibleRange: { from: number; to: number }): void {
+    this.#visibleRange = visibleRange
     // Nothing was here yet: begin() is at it.
-    if (this.#state.listing === noRows || this.#about.find !== undefined) return
+    if (this.#state.listing === emptyListing || this.#query.find !== undefined) return
     // What is here stays when there is no answer, and what is missing is asked for again.
-    this.#page().catch((error: Error) => {
-      clearTimeout(this.#again)
-      if (mayAnswerLater(error)) this.#again = setTimeout(() => this.look(this.#seen), pauseMs)
+    this.#loadMissingPages().catch((error: Error) => {
+      clearTimeout(this.#retryTimer)
+      if (isRetryable(error))
+        this.#retryTimer = setTimeout(() => this.setVisibleRange(this.#visibleRange), retryDelayMs)
     })
   }
 
-  goTo(key: string | undefined): void {
-    this.#wanted = key
-    const isFar = key !== undefined && pageWith(this.#state.listing, key) !== undefined
-    if (isFar) this.look(this.#seen)
+  goToKey(key: string | undefined): void {
+    this.#targetKey = key
+    const needsPage = key !== undefined && pageToLoadForKey(this.#state.listing, key) !== undefined
+    if (needsPage) this.setVisibleRange(this.#visibleRange)
   }
 
   /** Another moment is about the same keys: what is looked at stays in sight. */
-  keyInSight(next: About): string | undefined {
-    const isSame = idOf({ ...next, at: undefined }) === idOf({ ...this.#about, at: undefined })
-    return isSame ? rowsBetween(this.#state.listing, this.#seen)[0]?.key : undefined
+  firstVisibleKey(next: ListingQuery): string | undefined {
+    const isSameQuery =
+      queryId({ ...next, at: undefined }) === queryId({ ...this.#query, at: undefined })
+    return isSameQuery ? rowsBetween(this.#state.listing, this.#visibleRange)[0]?.key : undefined
   }
 
-  hear(news: News): void {
-    if (this.#isAsking) this.#meanwhile.push(news)
-    if (this.#state.listing === noRows) return
-    const { in: prefix, at, find } = this.#about
-    const { revision, rows = revision > this.#state.revision ? undefined : [] } = news
+  applyLiveUpdate(liveUpdate: LiveUpdate): void {
+    if (this.#isLoading) this.#updatesDuringLoad.push(liveUpdate)
+    if (this.#state.listing === emptyListing) return
+    const { in: prefix, at, find } = this.#query
+    const { revision, rows = revision > this.#state.revision ? undefined : [] } = liveUpdate
     this.#state = { ...this.#state, revision: Math.max(this.#state.revision, revision) }
-    const changed = rows?.filter(({ key }) => key.startsWith(prefix))
-    if (changed?.length === 0) return
-    if (changed !== undefined && at === undefined) {
+    const changedRows = rows?.filter(({ key }) => key.startsWith(prefix))
+    if (changedRows?.length === 0) return
+    if (changedRows !== undefined && at === undefined) {
       // What a search has found stays found.
-      const own = find === undefined ? changed : changed.filter(({ key }) => this.#has(key))
-      this.#set({ listing: withChanges(this.#state.listing, own) })
-    } else if (find === undefined && !this.#isOld) {
-      this.#isOld = true
+      const applicableRows =
+        find === undefined ? changedRows : changedRows.filter(({ key }) => this.#hasKey(key))
+      this.#updateState({ listing: withChanges(this.#state.listing, applicableRows) })
+    } else if (find === undefined && !this.#isReloadScheduled) {
+      this.#isReloadScheduled = true
       setTimeout(
         () => {
-          this.#isOld = false
-          this.#set({ listing: outdated(this.#state.listing) })
-          this.look(this.#seen)
-          if (!isWhole(this.#state.listing)) void this.#count()
+          this.#isReloadScheduled = false
+          this.#updateState({ listing: markStale(this.#state.listing) })
+          this.setVisibleRange(this.#visibleRange)
+          if (!isFullyLoaded(this.#state.listing)) void this.#loadCount()
         },
-        Math.max(restMs, this.#restedAt - Date.now()),
+        Math.max(minReloadDelayMs, this.#nextReloadAtMs - Date.now()),
       )
     }
   }
 
   close(): void {
-    clearTimeout(this.#again)
-    this.#gone.abort()
+    clearTimeout(this.#retryTimer)
+    this.#abortController.abort()
   }
 
   /** The next one that is missing, and so on. */
-  async #page(): Promise<void> {
-    if (this.#isAsking) return
-    const { in: prefix, at, isOnlyChanged } = this.#about
-    this.#isAsking = true
-    this.#meanwhile = []
+  async #loadMissingPages(): Promise<void> {
+    if (this.#isLoading) return
+    const { in: prefix, at, isOnlyChanged } = this.#query
+    this.#isLoading = true
+    this.#updatesDuringLoad = []
     try {
       for (;;) {
-        const missing = this.#missing()
-        if (missing === undefined || this.#gone.signal.aborted) return
-        const { index, ...place } = missing
-        const askedAt = Date.now()
-        const answer =
+        const request = this.#nextPageRequest()
+        if (request === undefined || this.#abortController.signal.aborted) return
+        const { index, ...pageBounds } = request
+        const requestedAtMs = Date.now()
+        const result =
           isOnlyChanged && at !== undefined
-            ? await this.#changes(index, { prefix, ...place, at })
-            : await ask('rows', { prefix, ...place, at }, this.#gone.signal)
-        this.#restedAt = Date.now() + restShare * (Date.now() - askedAt)
-        const listing = withPage(this.#state.listing, index, answer)
+            ? await this.#loadChangedPage(index, { prefix, ...pageBounds, at })
+            : await callMethod('rows', { prefix, ...pageBounds, at }, this.#abortController.signal)
+        this.#nextReloadAtMs = Date.now() + reloadBackoffFactor * (Date.now() - requestedAtMs)
+        const listing = withPage(this.#state.listing, index, result)
         // Whoever goes to a key looks at its row next.
-        const from = place.near === undefined ? undefined : indexOf(listing, place.near)
-        if (from !== undefined) this.#seen = { from, to: from + 1 }
-        const revision = this.#state.revision || answer.revision
-        this.#set({ listing, revision, error: undefined })
-        for (const news of this.#meanwhile.splice(0)) {
-          if (news.revision > answer.revision) this.hear(news)
+        const from =
+          pageBounds.near === undefined ? undefined : indexOfKey(listing, pageBounds.near)
+        if (from !== undefined) this.#visibleRange = { from, to: from + 1 }
+        const revision = this.#state.revision || result.revision
+        this.#updateState({ listing, revision, error: undefined })
+        for (const liveUpdate of this.#updatesDuringLoad.splice(0)) {
+          if (liveUpdate.revision > result.revision) this.applyLiveUpdate(liveUpdate)
         }
-        if (answer.hasMore && !this.#isCounted) await this.#count()
+        if (result.hasMore && !this.#isCounted) await this.#loadCount()
       }
     } finally {
-      this.#isAsking = false
+      this.#isLoading = false
     }
   }
 
   /** Of a page in which little has changed, what was found so far is shown. */
-  async #changes(index: number, asked: RowsAsked): Promise<Rows> {
-    let answer: Rows = { ...noAnswer, rows: [] }
+  async #loadChangedPage(index: number, params: RowsParams): Promise<RowPage> {
+    let result: RowPage = { ...pageDefaults, rows: [] }
     // What is looked at again stays until all of it is there.
     const isNew = this.#state.listing.pages[index]?.rows === undefined
-    for await (const found of askOn('changes', asked, this.#gone.signal)) {
-      answer = found
-      if (this.#gone.signal.aborted) break
+    for await (const batch of callStream('changes', params, this.#abortController.signal)) {
+      result = batch
+      if (this.#abortController.signal.aborted) break
       if (!isNew) continue
-      const listing = withPage(this.#state.listing, index, found)
-      const search = { lookedAt: found.lookedAt, isDone: false }
-      this.#show({ ...this.#state, listing, search })
+      const listing = withPage(this.#state.listing, index, batch)
+      const search = { scannedCount: batch.scannedCount, isDone: false }
+      this.#publish({ ...this.#state, listing, search })
     }
-    return answer
+    return result
   }
 
-  #missing() {
+  #nextPageRequest() {
     const { listing } = this.#state
-    const wanted = this.#wanted === undefined ? undefined : pageWith(listing, this.#wanted)
-    this.#wanted = undefined
-    return wanted ?? missingPage(listing, this.#seen)
+    const targetPage =
+      this.#targetKey === undefined ? undefined : pageToLoadForKey(listing, this.#targetKey)
+    this.#targetKey = undefined
+    return targetPage ?? nextPageToLoad(listing, this.#visibleRange)
   }
 
   /** So that rows far down have their places, too. */
-  async #count(): Promise<void> {
+  async #loadCount(): Promise<void> {
     this.#isCounted = true
-    const { in: prefix, at, isOnlyChanged } = this.#about
+    const { in: prefix, at, isOnlyChanged } = this.#query
     // Nobody knows how many have changed before all are compared.
     if (isOnlyChanged) return
     // Beside what is there now stands what was there then.
     const moments = new Set([undefined, at])
-    const asked = Array.from(moments, (moment) =>
-      ask('counts', { prefixes: [prefix], at: moment }, this.#gone.signal),
+    const requests = Array.from(moments, (moment) =>
+      callMethod('counts', { prefixes: [prefix], at: moment }, this.#abortController.signal),
     )
     // Without it the rows come one page after the other.
-    const found = await Promise.all(asked).catch(() => [])
-    const count = Math.max(...found.flatMap(({ counts }) => counts))
-    if (count > 0) this.#set({ listing: withCount(this.#state.listing, count) })
+    const results = await Promise.all(requests).catch(() => [])
+    const count = Math.max(...results.flatMap(({ counts }) => counts))
+    if (count > 0) this.#updateState({ listing: withCount(this.#state.listing, count) })
   }
 
   async #search(text: string): Promise<void> {
-    const { in: prefix, at } = this.#about
+    const { in: prefix, at } = this.#query
     let rows: readonly Row[] = []
-    for await (const found of askOn('find', { prefix, text, at }, this.#gone.signal)) {
-      rows = [...rows, ...found.rows]
-      const listing = withPage(noRows, 0, { ...noAnswer, rows: [...rows] })
-      const { lookedAt, isDone } = found
-      this.#set({ listing, search: { lookedAt, isDone }, error: undefined })
+    for await (const batch of callStream(
+      'find',
+      { prefix, text, at },
+      this.#abortController.signal,
+    )) {
+      rows = [...rows, ...batch.rows]
+      const listing = withPage(emptyListing, 0, { ...pageDefaults, rows: [...rows] })
+      const { scannedCount, isDone } = batch
+      this.#updateState({ listing, search: { scannedCount, isDone }, error: undefined })
     }
   }
 
-  #has(key: string): boolean {
+  #hasKey(key: string): boolean {
     return this.#state.listing.pages.some(({ rows }) => rows?.some((row) => row.key === key))
   }
 
-  #set(changes: Partial<State>): void {
-    if (this.#gone.signal.aborted) return
+  #updateState(changes: Partial<ListingState>): void {
+    if (this.#abortController.signal.aborted) return
     this.#state = { ...this.#state, ...changes }
-    this.#show(this.#state)
+    this.#publish(this.#state)
   }
 }

@@ -9,6 +9,6 @@ const jitter = 0.2 // a crowd that lost one server must not come back in step
 
 /** `failures` counts the rounds that failed in a row, from 1. */
 export function backoffMs(failures: number, random: Random): number {
-  const ms = Math.min(maxMs, baseMs * factor ** (failures - 1))
-  return ms * (1 - jitter + (2 * jitter * random.below(1001)) / 1000)
+  const delayMs = Math.min(maxMs, baseMs * factor ** (failures - 1))
+  return delayMs * (1 - jitter + (2 * jitter * random.below(1001)) / 1000)
 }

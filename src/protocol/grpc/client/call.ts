@@ -2,32 +2,32 @@
 // again on another when it is certain that no handler saw it, and ends exactly once. What is sent
 // and what becomes of the messages is its sink's business.
 import type { Clock, Timer } from '../../../platform/clock.js'
-import { FrameReader } from '../frame.js'
 import type { Headers } from '../h2/field-section.js'
 import { errorCode } from '../h2/frames.js'
 import type { Stream, StreamOwner, StreamReader } from '../h2/stream.js'
-import { encodeTimeout, type Metadata, type RequestHead } from '../header-fields.js'
+import { encodeTimeout, type Metadata, type RequestHeaders } from '../header-fields.js'
+import { MessageReader } from '../message-framing.js'
 import { closingError, RpcError, Status } from '../status.js'
-import { errorOfReset, errorOfTrailers, foreignAnswer } from './answer.js'
 import type { ClientSession } from './client-session.js'
-import type { Dialer, Waiter } from './dialer.js'
-import type { Waiting } from './silence.js'
+import type { Dialer, WaitingCall } from './dialer.js'
+import { errorFromReset, errorFromTrailers, nonGrpcResponseError } from './response-status.js'
+import type { PendingCall } from './stall-detector.js'
 
 // Taken now: fake timers that a test puts in its place later are to stop the test's code alone.
 const { setImmediate } = globalThis
 
 /** Timers hold 31 bits of milliseconds, which are 24 days; a longer one is due at once. */
-const timerMsMax = 2 ** 31 - 1
+const maxTimerMs = 2 ** 31 - 1
 
 /**
  * A server cancels a call at the deadline, too. For the caller it is the same end, whoever comes
  * first. The server's timer may fire earlier than ours by up to this much, but never by more than
  * half of the time that the call was given.
  */
-const clockDifferenceMs = 1000
+const deadlineToleranceMs = 1000
 
 /** A server that sends every call back unread must not keep us busy for ever. */
-const unseenMax = 5
+const maxTransparentRetries = 5
 
 export interface CallOptions {
   readonly metadata?: Metadata
@@ -54,14 +54,14 @@ export interface CallOptions {
 }
 
 /** What the calls of a channel have in common. */
-export interface CallParts {
+export interface CallDeps {
   readonly sendMaxBytes: number
   readonly receiveMaxBytes: number
   readonly dialer: Dialer
   readonly clock: Clock
 }
 
-export interface CallSink {
+export interface CallDelegate {
   /** The place to write the requests to. Comes again when the call is sent anew. */
   onStream(stream: Stream): void
   /** Nobody saw what went to the stream; onStream() comes with another. */
@@ -74,61 +74,61 @@ export interface CallSink {
   /** Whether onStream() can still write all requests again. */
   isReplayable(): boolean
   /** Of a call that may reach a handler twice: the peer is silent, somebody else may answer. */
-  onSilence(): void
+  onStall(): void
 }
 
-export class Call implements Waiter, Waiting, StreamReader, StreamOwner {
+export class Call implements WaitingCall, PendingCall, StreamReader, StreamOwner {
   readonly isEager: boolean
-  readonly #parts: CallParts
+  readonly #deps: CallDeps
   readonly #path: string
   readonly #options: CallOptions
-  readonly #sink: CallSink
+  readonly #delegate: CallDelegate
   readonly #deadline: number | undefined // on the clock
   #timer: Timer | undefined
   #connection: ClientSession | undefined
   #stream: Stream | undefined
-  #reader: FrameReader | undefined // from the first headers on
-  #final: { error: RpcError | undefined } | undefined // the status, once it is here
-  #isOver = false
-  #unseenCount = 0
+  #reader: MessageReader | undefined // from the first headers on
+  #finalStatus: { error: RpcError | undefined } | undefined // the status, once it is here
+  #isDone = false
+  #unprocessedCount = 0
 
-  constructor(parts: CallParts, path: string, options: CallOptions, sink: CallSink) {
-    this.#parts = parts
+  constructor(deps: CallDeps, path: string, options: CallOptions, delegate: CallDelegate) {
+    this.#deps = deps
     this.#path = path
     this.#options = options
-    this.#sink = sink
+    this.#delegate = delegate
     this.isEager = options.idempotent === true
     const { deadlineMs } = options
-    this.#deadline = deadlineMs === undefined ? undefined : parts.clock.now() + deadlineMs
+    this.#deadline = deadlineMs === undefined ? undefined : deps.clock.now() + deadlineMs
   }
 
-  begin(): void {
+  dispatch(): void {
     const { signal, deadlineMs } = this.#options
     if (signal?.aborted === true) {
-      this.#cancelled()
+      this.#onAbort()
       return
     }
     if (deadlineMs !== undefined && deadlineMs <= 0) {
-      this.#expired()
+      this.#expire()
       return
     }
-    this.#watchDeadline()
-    signal?.addEventListener('abort', this.#cancelled)
-    this.#parts.dialer.serve(this)
+    this.#startDeadlineTimer()
+    signal?.addEventListener('abort', this.#onAbort)
+    this.#deps.dialer.schedule(this)
   }
 
   start(connection: ClientSession): void {
     // Its timer may be late, as when the whole process was suspended.
     if (this.#options.signal?.aborted) {
-      this.#cancelled()
+      this.#onAbort()
       return
     }
     let stream: Stream
     try {
-      stream = connection.request(this.#head())
+      stream = connection.request(this.#requestHeaders())
     } catch (cause) {
-      const more = { cause, unprocessed: true }
-      this.end(new RpcError(Status.internal, 'the request cannot be sent', more))
+      const errorOptions = { cause, unprocessed: true }
+      this.end(new RpcError(Status.internal, 'the request cannot be sent', errorOptions))
       return
     }
     this.#connection = connection
@@ -136,31 +136,31 @@ export class Call implements Waiter, Waiting, StreamReader, StreamOwner {
     this.#reader = undefined
     stream.reader = this
     stream.owner = this
-    connection.expect(this)
+    connection.trackCall(this)
     this.#options.onPeer?.(connection.name)
-    this.#sink.onStream(stream)
+    this.#delegate.onStream(stream)
   }
 
-  onSilence(): void {
-    if (this.#options.isRepeatable === true) this.#sink.onSilence()
+  onStall(): void {
+    if (this.#options.isRepeatable === true) this.#delegate.onStall()
   }
 
   /** Begins anew on another connection. Nothing has come on this one. */
-  move(): void {
+  failOver(): void {
     const stream = this.#stream
     if (stream === undefined) return
-    this.#forgetStream()
+    this.#detachStream()
     stream.reader = undefined
     stream.owner = undefined
     stream.reset(errorCode.cancel)
-    this.#parts.dialer.serve(this)
+    this.#deps.dialer.schedule(this)
   }
 
   /** Ends the call because an answer is overdue: later ones avoid this peer until it speaks. */
-  giveUp(): void {
+  abandon(): void {
     const connection = this.#connection
     this.end(new RpcError(Status.unavailable, 'the server does not answer'))
-    connection?.doubt()
+    connection?.markStalled()
   }
 
   /** Ends the call from this side. */
@@ -168,89 +168,91 @@ export class Call implements Waiter, Waiting, StreamReader, StreamOwner {
     this.#finish(error, true)
   }
 
-  readonly #cancelled = (): void => {
+  readonly #onAbort = (): void => {
     const cause: unknown = this.#options.signal?.reason
     if (cause instanceof RpcError) {
       this.end(cause)
       return
     }
-    this.end(new RpcError(Status.canceled, 'context canceled', { cause, ...this.#sentOrNot() }))
+    this.end(
+      new RpcError(Status.canceled, 'context canceled', { cause, ...this.#unprocessedFlag() }),
+    )
   }
 
-  #watchDeadline(): void {
+  #startDeadlineTimer(): void {
     if (this.#deadline === undefined) return
-    const { clock } = this.#parts
-    const left = this.#deadline - clock.now()
-    this.#timer = clock.after(Math.max(0, Math.min(left, timerMsMax)), () => {
-      if (left > timerMsMax) this.#watchDeadline()
+    const { clock } = this.#deps
+    const remainingMs = this.#deadline - clock.now()
+    this.#timer = clock.after(Math.max(0, Math.min(remainingMs, maxTimerMs)), () => {
+      if (remainingMs > maxTimerMs) this.#startDeadlineTimer()
       // A program that was busy until then has its timers called before it reads what has come.
-      else setImmediate(() => this.#expired())
+      else setImmediate(() => this.#expire())
     })
   }
 
-  #isDue(): boolean {
+  #isNearDeadline(): boolean {
     const { deadlineMs } = this.#options
     if (this.#deadline === undefined || deadlineMs === undefined) return false
-    const left = this.#deadline - this.#parts.clock.now()
-    return left <= Math.min(clockDifferenceMs, deadlineMs / 2)
+    const remainingMs = this.#deadline - this.#deps.clock.now()
+    return remainingMs <= Math.min(deadlineToleranceMs, deadlineMs / 2)
   }
 
-  #expired(): void {
-    const isAnswering = this.#connection?.wasReady === true
-    const cause = isAnswering ? undefined : this.#parts.dialer.obstacle
-    const more = { cause, ...this.#sentOrNot() }
-    this.end(new RpcError(Status.deadlineExceeded, 'context deadline exceeded', more))
+  #expire(): void {
+    const wasConnected = this.#connection?.wasReady === true
+    const cause = wasConnected ? undefined : this.#deps.dialer.timeoutCause
+    const errorOptions = { cause, ...this.#unprocessedFlag() }
+    this.end(new RpcError(Status.deadlineExceeded, 'context deadline exceeded', errorOptions))
   }
 
-  #sentOrNot(): { unprocessed: boolean } {
+  #unprocessedFlag(): { unprocessed: boolean } {
     return { unprocessed: this.#stream === undefined }
   }
 
-  #head(): RequestHead {
+  #requestHeaders(): RequestHeaders {
     const deadline = this.#deadline
     const timeout =
-      deadline === undefined ? undefined : encodeTimeout(deadline - this.#parts.clock.now())
+      deadline === undefined ? undefined : encodeTimeout(deadline - this.#deps.clock.now())
     return { path: this.#path, timeout, metadata: this.#options.metadata }
   }
 
-  onHead(headers: Headers): void {
-    if (this.#isOver) return
-    this.#connection?.forget(this)
+  onHeaders(headers: Headers): void {
+    if (this.#isDone) return
+    this.#connection?.untrackCall(this)
     if (this.#connection !== undefined) this.#options.onPeer?.(this.#connection.name)
-    const foreign = foreignAnswer(headers)
-    if (foreign !== undefined) {
-      this.#finish(foreign, false)
+    const nonGrpcError = nonGrpcResponseError(headers)
+    if (nonGrpcError !== undefined) {
+      this.#finish(nonGrpcError, false)
       return
     }
-    const settings = {
-      maxBytes: this.#options.receiveMaxBytes ?? this.#parts.receiveMaxBytes,
+    const readerOptions = {
+      maxBytes: this.#options.receiveMaxBytes ?? this.#deps.receiveMaxBytes,
       encoding: headers['grpc-encoding'],
       side: 'client',
       spare: this.#options.spare,
     } as const
-    this.#reader = new FrameReader(settings, (message) => this.#sink.onMessage(message))
+    this.#reader = new MessageReader(readerOptions, (message) => this.#delegate.onMessage(message))
   }
 
-  onData(piece: Buffer): void {
-    if (this.#isOver) return
-    const error = this.#reader?.push(piece)
+  onData(chunk: Buffer): void {
+    if (this.#isDone) return
+    const error = this.#reader?.push(chunk)
     if (error !== undefined) this.#finish(error, true)
   }
 
   onTrailers(headers: Headers): void {
-    this.#final = { error: errorOfTrailers(headers) }
+    this.#finalStatus = { error: errorFromTrailers(headers) }
   }
 
   onEnd(): void {
-    let error = this.#final === undefined ? errorOfTrailers({}) : this.#final.error
-    if (error === undefined && this.#reader?.isBetween === false) {
+    let error = this.#finalStatus === undefined ? errorFromTrailers({}) : this.#finalStatus.error
+    if (error === undefined && this.#reader?.isAtMessageBoundary === false) {
       error = new RpcError(Status.internal, 'unexpected EOF')
     }
     this.#finish(error, false)
   }
 
   onDrain(): void {
-    this.#sink.onDrain()
+    this.#delegate.onDrain()
   }
 
   onSent(): void {}
@@ -259,66 +261,67 @@ export class Call implements Waiter, Waiting, StreamReader, StreamOwner {
   onClose(): void {
     const connection = this.#connection
     const stream = this.#stream
-    if (this.#isOver || connection === undefined || stream === undefined) return
+    if (this.#isDone || connection === undefined || stream === undefined) return
     if (stream.isRemoteDone) return
-    if (this.#parts.dialer.isClosed) {
+    if (this.#deps.dialer.isClosed) {
       this.end(closingError({ unprocessed: false }))
       return
     }
-    const isSilent = this.#reader === undefined
-    if (!connection.wasReady && isSilent && this.#sink.isReplayable()) {
+    const hasNoResponse = this.#reader === undefined
+    if (!connection.wasReady && hasNoResponse && this.#delegate.isReplayable()) {
       // Sent on trust before the peer had said a word, and allowed to reach a handler twice.
-      this.#forgetStream()
-      this.#parts.dialer.serve(this)
+      this.#detachStream()
+      this.#deps.dialer.schedule(this)
       return
     }
     const code = stream.resetCode
-    if (code === errorCode.cancel && this.#isDue()) {
-      this.#expired()
+    if (code === errorCode.cancel && this.#isNearDeadline()) {
+      this.#expire()
       return
     }
-    const error = code === undefined ? lostError(connection) : errorOfReset(code, { isSilent })
-    if (error.unprocessed) this.#unseen(error)
+    const error =
+      code === undefined ? connectionLostError(connection) : errorFromReset(code, { hasNoResponse })
+    if (error.unprocessed) this.#retryUnprocessed(error)
     else this.#finish(error, false)
   }
 
   /** The call came back, and no handler saw it. */
-  #unseen(cause: RpcError): void {
-    this.#unseenCount++
-    if (this.#unseenCount <= unseenMax && this.#sink.isReplayable()) {
-      this.#forgetStream()
-      this.#parts.dialer.serve(this)
+  #retryUnprocessed(cause: RpcError): void {
+    this.#unprocessedCount++
+    if (this.#unprocessedCount <= maxTransparentRetries && this.#delegate.isReplayable()) {
+      this.#detachStream()
+      this.#deps.dialer.schedule(this)
       return
     }
     this.#finish(cause, false)
   }
 
-  #forgetStream(): void {
-    this.#connection?.forget(this)
+  #detachStream(): void {
+    this.#connection?.untrackCall(this)
     this.#stream = undefined
     this.#connection = undefined
-    this.#sink.onStreamLost()
+    this.#delegate.onStreamLost()
   }
 
   #finish(error: RpcError | undefined, isLocal: boolean): void {
-    if (this.#isOver) return
-    this.#isOver = true
+    if (this.#isDone) return
+    this.#isDone = true
     this.#timer?.cancel()
-    this.#options.signal?.removeEventListener('abort', this.#cancelled)
-    this.#parts.dialer.forget(this)
-    this.#connection?.forget(this)
+    this.#options.signal?.removeEventListener('abort', this.#onAbort)
+    this.#deps.dialer.unschedule(this)
+    this.#connection?.untrackCall(this)
     const stream = this.#stream
     // Neither requests not yet sent nor what may still come interest anybody any more.
     if (stream?.isRemoteDone === false || stream?.isLocalDone === false) {
       stream.reset(errorCode.cancel)
     }
-    this.#sink.onEnd(error, isLocal)
+    this.#delegate.onEnd(error, isLocal)
   }
 }
 
-function lostError(connection: ClientSession): RpcError {
-  const { name, reason } = connection
-  const why = reason instanceof Error ? reason.message : 'closed by the server'
-  const details = `connection to ${name} lost: ${why}`
-  return new RpcError(Status.unavailable, details, { cause: reason })
+function connectionLostError(connection: ClientSession): RpcError {
+  const { name, closeReason } = connection
+  const explanation = closeReason instanceof Error ? closeReason.message : 'closed by the server'
+  const details = `connection to ${name} lost: ${explanation}`
+  return new RpcError(Status.unavailable, details, { cause: closeReason })
 }

@@ -1,10 +1,10 @@
 // channel.ts: the client end. A channel stands for one service behind several addresses: calls
 // wait until one of them can be reached, and move to another when it goes away.
 import type { TlsOptions } from '../address.js'
-import { userAgentDefault } from '../header-fields.js'
+import { defaultUserAgent } from '../header-fields.js'
 import { SecureDialer } from '../tls/secure-dial.js'
 import type { CallOptions } from './call.js'
-import { type ClientStream, OutgoingStream } from './client-stream.js'
+import { type ClientStream, StreamingCall } from './client-stream.js'
 import { Dialer, type DialerOptions } from './dialer.js'
 import { unaryCall } from './unary-call.js'
 
@@ -12,7 +12,7 @@ export type { Address, TlsOptions } from '../address.js'
 export type { CallOptions } from './call.js'
 export type { ClientStream } from './client-stream.js'
 export { DialError, type DialFault } from './dial-error.js'
-export type { Judge, Verdict } from './dialer.js'
+export type { DialDiagnoser, DialDiagnosis } from './dialer.js'
 
 export interface ChannelOptions extends Omit<DialerOptions, 'isSpread' | 'tls' | 'userAgent'> {
   /** True: after the first few calls all addresses that answer are used in turn. */
@@ -51,9 +51,9 @@ export function openChannel(options: ChannelOptions): DialingChannel {
   const { keepaliveTimeMs, keepaliveTimeoutMs } = options
   if (addresses.length === 0) throw new TypeError('a channel needs at least one address')
   const { clock, random } = options
-  const userAgent = options.userAgent ?? userAgentDefault
+  const userAgent = options.userAgent ?? defaultUserAgent
   const keepalive = { keepaliveTimeMs, keepaliveTimeoutMs }
-  const tls = options.tls && secureDialer(options.tls, options)
+  const tls = options.tls && newSecureDialer(options.tls, options)
   const dialer = new Dialer({
     addresses,
     isSpread: options.isSpread === true,
@@ -61,14 +61,14 @@ export function openChannel(options: ChannelOptions): DialingChannel {
     userAgent,
     clock,
     random,
-    judge: options.judge,
+    diagnose: options.diagnose,
     lookup: options.lookup,
     ...keepalive,
   })
-  const parts = { sendMaxBytes, receiveMaxBytes, dialer, clock }
+  const deps = { sendMaxBytes, receiveMaxBytes, dialer, clock }
   return {
-    unary: (path, request, call = {}) => unaryCall(parts, path, request, call),
-    stream: (path, call = {}) => new OutgoingStream(parts, path, call),
+    unary: (path, request, callOptions = {}) => unaryCall(deps, path, request, callOptions),
+    stream: (path, callOptions = {}) => new StreamingCall(deps, path, callOptions),
     get lastConnectError() {
       return dialer.lastError
     },
@@ -83,16 +83,17 @@ export function openChannel(options: ChannelOptions): DialingChannel {
   }
 }
 
-function secureDialer(
-  first: TlsOptions,
+function newSecureDialer(
+  initialOptions: TlsOptions,
   { renewedTls, lookup }: ChannelOptions,
 ): Pick<SecureDialer, 'connect'> {
-  let [last, dialer] = [first, new SecureDialer(first, lookup)]
+  let [lastOptions, dialer] = [initialOptions, new SecureDialer(initialOptions, lookup)]
   if (renewedTls === undefined) return dialer
   return {
     connect(address, now) {
       const options = renewedTls()
-      if (options !== last) [last, dialer] = [options, new SecureDialer(options, lookup)]
+      if (options !== lastOptions)
+        [lastOptions, dialer] = [options, new SecureDialer(options, lookup)]
       return dialer.connect(address, now)
     },
   }

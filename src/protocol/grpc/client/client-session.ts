@@ -8,16 +8,16 @@
 // elsewhere.
 import type { LookupFunction } from 'node:net'
 import type { Clock } from '../../../platform/clock.js'
-import { type Address, addressText } from '../address.js'
+import { type Address, formatAddress } from '../address.js'
 import { ClientConnection } from '../h2/client-connection.js'
 import type { HeaderField } from '../h2/literals.js'
-import { putOnSocket } from '../h2/socket.js'
+import { attachToSocket } from '../h2/socket.js'
 import type { Stream } from '../h2/stream.js'
-import { callFields, connectionFields, type RequestHead } from '../header-fields.js'
+import { callFields, connectionFields, type RequestHeaders } from '../header-fields.js'
 import { KeepAlive } from '../keepalive.js'
 import type { SecureDialer } from '../tls/secure-dial.js'
 import { type ClientSocket, dial } from './dial.js'
-import { Silence, type Waiting } from './silence.js'
+import { type PendingCall, StallDetector } from './stall-detector.js'
 
 /**
  * Per call. It is also the bound on what a slow reader makes this process hold, and what a large
@@ -28,7 +28,7 @@ const streamWindowBytes = 4 * 1024 * 1024
 /** For all calls of a connection together. */
 const connectionWindowBytes = 16 * 1024 * 1024
 
-export interface ConnectionOptions {
+export interface ClientSessionOptions {
   readonly address: Address
   /** undefined: plain text. */
   readonly tls: Pick<SecureDialer, 'connect'> | undefined
@@ -41,17 +41,17 @@ export interface ConnectionOptions {
   /** Finds the address of a host. Default: the machine's. */
   readonly lookup?: LookupFunction | undefined
   /** Whether calls have anywhere else to go when the peer is silent. */
-  readonly hasOthers: boolean
+  readonly hasOtherAddresses: boolean
 }
 
-export interface ConnectionWatcher {
+export interface SessionObserver {
   onOpen(connection: ClientSession): void
   onReady(connection: ClientSession): void
   /** It has room for calls, after it had none. */
-  onRoom(connection: ClientSession): void
+  onCapacity(connection: ClientSession): void
   onDraining(connection: ClientSession): void
   /** Calls wait, and nothing comes: see silence.ts. */
-  onSilence(connection: ClientSession): void
+  onStall(connection: ClientSession): void
   /** The last thing that is told. `error` is what ended it, if anything but us. */
   onClosed(connection: ClientSession, error: unknown): void
 }
@@ -64,66 +64,70 @@ export class ClientSession {
   /** A call was started on it. */
   wasUsed = false
   /** What ended it or is about to. */
-  reason: unknown
-  readonly #options: ConnectionOptions
-  readonly #watcher: ConnectionWatcher
+  closeReason: unknown
+  readonly #options: ClientSessionOptions
+  readonly #observer: SessionObserver
   readonly #socket: ClientSocket
   readonly #keepAlive: KeepAlive
-  readonly #silence: Silence | undefined
+  readonly #stallDetector: StallDetector | undefined
   /** Of every request the first ones. */
-  readonly #fields: readonly HeaderField[]
+  readonly #pseudoHeaders: readonly HeaderField[]
   /** From open on. */
-  #http: ClientConnection | undefined
+  #http2: ClientConnection | undefined
 
-  constructor(options: ConnectionOptions, watcher: ConnectionWatcher) {
+  constructor(options: ClientSessionOptions, observer: SessionObserver) {
     this.#options = options
-    this.#watcher = watcher
+    this.#observer = observer
     this.address = options.address
-    this.name = addressText(options.address)
-    this.#fields = connectionFields(options.address, options.tls === undefined ? 'http' : 'https')
-    const secure = options.tls?.connect(options.address, options.clock.wall())
-    const socket: ClientSocket = secure?.socket ?? dial(options.address, options.lookup)
+    this.name = formatAddress(options.address)
+    this.#pseudoHeaders = connectionFields(
+      options.address,
+      options.tls === undefined ? 'http' : 'https',
+    )
+    const secureSocket = options.tls?.connect(options.address, options.clock.wall())
+    const socket: ClientSocket = secureSocket?.socket ?? dial(options.address, options.lookup)
     this.#socket = socket
     this.#keepAlive = new KeepAlive({
       clock: options.clock,
       timeMs: options.keepaliveTimeMs,
       timeoutMs: options.keepaliveTimeoutMs,
       bytesRead: () => socket.bytesRead,
-      ping: () => this.#http?.ping(),
+      ping: () => this.#http2?.ping(),
       // A server that does not read has no streams left once their deadlines have passed, and lets
       // none begin.
-      isWanted: () => this.#http !== undefined && (this.#http.streamCount > 0 || this.#http.isFull),
+      isInUse: () =>
+        this.#http2 !== undefined && (this.#http2.streamCount > 0 || this.#http2.isFull),
       onDead: () => this.close(new Error('keepalive ping failed to receive ACK within timeout')),
     })
-    if (options.hasOthers) {
-      this.#silence = new Silence({
+    if (options.hasOtherAddresses) {
+      this.#stallDetector = new StallDetector({
         clock: options.clock,
         bytesRead: () => socket.bytesRead,
-        onSilence: () => {
-          this.#keepAlive.hurry()
-          watcher.onSilence(this)
+        onStall: () => {
+          this.#keepAlive.probeNow()
+          observer.onStall(this)
         },
       })
     }
     socket.setNoDelay(true)
-    socket.once(secure === undefined ? 'connect' : 'secureConnect', () => {
-      const refusal = secure?.refusal(options.clock.wall())
-      if (refusal === undefined) this.#open()
-      else this.close(refusal)
+    socket.once(secureSocket === undefined ? 'connect' : 'secureConnect', () => {
+      const verificationError = secureSocket?.verifyServer(options.clock.wall())
+      if (verificationError === undefined) this.#onConnected()
+      else this.close(verificationError)
     })
     socket.on('error', (error) => {
-      this.reason ??= error
+      this.closeReason ??= error
     })
     // A server that says nothing more answers nothing more.
     socket.once('end', () => socket.destroy())
-    socket.once('close', () => this.#closed())
+    socket.once('close', () => this.#onClosed())
   }
 
   /** There has to be room. Throws a TypeError for metadata that HTTP does not allow. */
-  request(head: RequestHead): Stream {
-    const fields = [...this.#fields, ...callFields(head, this.#options.userAgent)]
-    if (this.#http === undefined) throw new Error(`no connection to ${this.name} yet`)
-    const stream = this.#http.open(fields)
+  request(requestHeaders: RequestHeaders): Stream {
+    const fields = [...this.#pseudoHeaders, ...callFields(requestHeaders, this.#options.userAgent)]
+    if (this.#http2 === undefined) throw new Error(`no connection to ${this.name} yet`)
+    const stream = this.#http2.open(fields)
     this.wasUsed = true
     this.#keepAlive.wake()
     return stream
@@ -131,82 +135,82 @@ export class ClientSession {
 
   /** Takes no new calls; closes when those under way are over. */
   drain(): void {
-    this.#http?.drain()
+    this.#http2?.drain()
   }
 
   /** A call may be started now. */
-  get hasRoom(): boolean {
-    return this.takesCalls && this.#http?.hasRoom === true
+  get hasCapacity(): boolean {
+    return this.acceptsCalls && this.#http2?.hasCapacity === true
   }
 
   /** False when no call will be started any more, even before events say so. */
-  get takesCalls(): boolean {
-    return !this.#socket.destroyed && this.#http?.takesStreams !== false
+  get acceptsCalls(): boolean {
+    return !this.#socket.destroyed && this.#http2?.acceptsStreams !== false
   }
 
   /** Calls waited in vain, and nothing has come since. */
-  get isSilent(): boolean {
-    return this.#silence?.isSilent === true
+  get isStalled(): boolean {
+    return this.#stallDetector?.isStalled === true
   }
 
   /** The call waits for its first answer, until forget(). */
-  expect(call: Waiting): void {
-    this.#silence?.add(call)
+  trackCall(call: PendingCall): void {
+    this.#stallDetector?.add(call)
   }
 
-  forget(call: Waiting): void {
-    this.#silence?.delete(call)
+  untrackCall(call: PendingCall): void {
+    this.#stallDetector?.delete(call)
   }
 
   /** An answer is overdue, says who waits for it. */
-  doubt(): void {
-    this.#silence?.begin()
+  markStalled(): void {
+    this.#stallDetector?.markStalled()
   }
 
   close(reason?: unknown): void {
-    this.reason ??= reason
+    this.closeReason ??= reason
     this.#socket.destroy()
   }
 
-  #open(): void {
-    this.#socket.lend?.()
-    this.#http = putOnSocket(this.#socket, (transport) => {
+  #onConnected(): void {
+    this.#socket.enableZeroCopy?.()
+    this.#http2 = attachToSocket(this.#socket, (transport) => {
       return new ClientConnection(transport, {
         streamWindowBytes,
         connectionWindowBytes,
-        onReady: () => this.#ready(),
-        onRoom: () => this.#watcher.onRoom(this),
-        onDraining: () => this.#drains(),
-        onGoaway: (code, debug) => {
-          const text = debug.length === 0 ? '' : `, ${debug.toString('latin1')}`
-          this.reason ??= new Error(`the server said GOAWAY with code ${code}${text}`)
+        onReady: () => this.#onReady(),
+        onCapacity: () => this.#observer.onCapacity(this),
+        onDraining: () => this.#onDraining(),
+        onGoaway: (code, debugData) => {
+          const debugText = debugData.length === 0 ? '' : `, ${debugData.toString('latin1')}`
+          this.closeReason ??= new Error(`the server said GOAWAY with code ${code}${debugText}`)
         },
-        onFault: (fault) => {
-          this.reason ??= fault
+        onConnectionError: (error) => {
+          this.closeReason ??= error
         },
       })
     })
     this.state = 'open'
-    this.#watcher.onOpen(this)
+    this.#observer.onOpen(this)
   }
 
-  #ready(): void {
+  #onReady(): void {
     if (this.state !== 'open') return
     this.state = 'ready'
     this.wasReady = true
-    this.#watcher.onReady(this)
+    this.#observer.onReady(this)
   }
 
-  #drains(): void {
+  #onDraining(): void {
     if (this.state === 'closed') return
     this.state = 'draining'
-    this.#watcher.onDraining(this)
+    this.#observer.onDraining(this)
   }
 
-  #closed(): void {
+  #onClosed(): void {
     this.state = 'closed'
     this.#keepAlive.stop()
-    this.#silence?.stop()
-    this.#watcher.onClosed(this, this.reason)
+    this.#stallDetector?.stop()
+    this.#observer.onClosed(this, this.closeReason)
   }
 }

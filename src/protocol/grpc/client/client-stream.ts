@@ -1,20 +1,20 @@
 // client-stream.ts: the streaming kinds, on top of a call: messages out with back-pressure,
 // messages in as an async iterable.
 
-import { frame, sendError } from '../frame.js'
 import type { Stream } from '../h2/stream.js'
+import { checkSendSize, frameMessage } from '../message-framing.js'
 import { MessageQueue } from '../message-queue.js'
 import { RpcError, Status } from '../status.js'
-import { Call, type CallOptions, type CallParts, type CallSink } from './call.js'
+import { Call, type CallDelegate, type CallDeps, type CallOptions } from './call.js'
 
 /** Bytes on their way out before write() makes its caller wait. */
-const roomBytes = 256 * 1024
+const highWaterMarkBytes = 256 * 1024
 
 /**
  * What is kept to send the call anew when no handler saw it. A watch or a snapshot request is far
  * smaller; a stream that sent more has had an answer or is not worth the memory.
  */
-const replayBytesMax = 64 * 1024
+const maxReplayBytes = 64 * 1024
 
 /** Iteration ends at status OK; any other status is thrown as an RpcError. */
 export interface ClientStream extends AsyncIterable<Buffer> {
@@ -24,37 +24,37 @@ export interface ClientStream extends AsyncIterable<Buffer> {
   end(): void
   cancel(): void
   /** Ends it because an answer is overdue: later calls avoid this server until it speaks. */
-  giveUp(): void
+  abandon(): void
 }
 
-interface Writer {
+interface BlockedWriter {
   resolve(): void
   reject(error: RpcError): void
 }
 
-export class OutgoingStream implements ClientStream, CallSink {
+export class StreamingCall implements ClientStream, CallDelegate {
   readonly #call: Call
   readonly #sendMaxBytes: number
   readonly #queue: MessageQueue
-  readonly #writers: Writer[] = [] // waiting for room
+  readonly #blockedWriters: BlockedWriter[] = [] // waiting for room
   #stream: Stream | undefined
-  #sent: Buffer[] = [] // since the start, as long as the call may have to be sent anew
-  #sentBytes = 0
+  #replayBuffer: Buffer[] = [] // since the start, as long as the call may have to be sent anew
+  #replayBytes = 0
   #isReplayable = true
-  #isMoved = false
+  #hasFailedOver = false
   #isHalfClosed = false
   #isPaused = false
-  #end: { error: RpcError | undefined } | undefined
+  #finalStatus: { error: RpcError | undefined } | undefined
 
-  constructor(parts: CallParts, path: string, options: CallOptions) {
-    this.#sendMaxBytes = parts.sendMaxBytes
+  constructor(deps: CallDeps, path: string, options: CallOptions) {
+    this.#sendMaxBytes = deps.sendMaxBytes
     this.#queue = new MessageQueue({
-      pause: () => this.#flow({ isPaused: true }),
-      resume: () => this.#flow({ isPaused: false }),
-      leave: () => this.cancel(),
+      pause: () => this.#setPaused({ isPaused: true }),
+      resume: () => this.#setPaused({ isPaused: false }),
+      onReturn: () => this.cancel(),
     })
-    this.#call = new Call(parts, path, options, this)
-    this.#call.begin()
+    this.#call = new Call(deps, path, options, this)
+    this.#call.dispatch()
   }
 
   [Symbol.asyncIterator](): AsyncIterator<Buffer> {
@@ -62,53 +62,54 @@ export class OutgoingStream implements ClientStream, CallSink {
   }
 
   write(message: Uint8Array): Promise<void> {
-    const refusal = sendError(message, this.#sendMaxBytes)
-    if (refusal !== undefined) {
-      this.#call.end(refusal)
-      return Promise.reject(refusal)
+    const sizeError = checkSendSize(message, this.#sendMaxBytes)
+    if (sizeError !== undefined) {
+      this.#call.end(sizeError)
+      return Promise.reject(sizeError)
     }
-    if (this.#end !== undefined) return Promise.reject(this.#end.error ?? endedError())
+    if (this.#finalStatus !== undefined)
+      return Promise.reject(this.#finalStatus.error ?? callEndedError())
     if (this.#isHalfClosed) {
       return Promise.reject(new RpcError(Status.internal, 'write() after end()'))
     }
-    const framed = frame(message)
-    if (this.#stream === undefined || this.#isReplayable) this.#keep(framed)
+    const framed = frameMessage(message)
+    if (this.#stream === undefined || this.#isReplayable) this.#bufferForReplay(framed)
     this.#stream?.write(framed)
-    if (this.#stream !== undefined && this.#stream.queuedBytes <= roomBytes) {
+    if (this.#stream !== undefined && this.#stream.queuedBytes <= highWaterMarkBytes) {
       return Promise.resolve()
     }
     return new Promise((resolve, reject) => {
-      this.#writers.push({ resolve, reject })
+      this.#blockedWriters.push({ resolve, reject })
     })
   }
 
   end(): void {
     this.#isHalfClosed = true
-    if (this.#end === undefined) this.#stream?.end(undefined)
+    if (this.#finalStatus === undefined) this.#stream?.end(undefined)
   }
 
   cancel(): void {
     this.#call.end(new RpcError(Status.canceled, 'context canceled'))
   }
 
-  giveUp(): void {
-    this.#call.giveUp()
+  abandon(): void {
+    this.#call.abandon()
   }
 
   /** Once: a server may need its time for the first message. */
-  onSilence(): void {
-    if (!this.#isReplayable || this.#isMoved) return
-    this.#isMoved = true
-    this.#call.move()
+  onStall(): void {
+    if (!this.#isReplayable || this.#hasFailedOver) return
+    this.#hasFailedOver = true
+    this.#call.failOver()
   }
 
   onStream(stream: Stream): void {
     this.#stream = stream
     if (this.#isPaused) stream.pause()
-    for (const piece of this.#sent) stream.write(piece)
-    if (this.#sentBytes > replayBytesMax) this.#dropReplay()
+    for (const framed of this.#replayBuffer) stream.write(framed)
+    if (this.#replayBytes > maxReplayBytes) this.#disableReplay()
     if (this.#isHalfClosed) stream.end(undefined)
-    if (stream.queuedBytes <= roomBytes) this.onDrain()
+    if (stream.queuedBytes <= highWaterMarkBytes) this.onDrain()
   }
 
   /** What is written meanwhile is kept, however much, as before the first stream. */
@@ -118,18 +119,18 @@ export class OutgoingStream implements ClientStream, CallSink {
 
   /** Of the stream: there is room again. */
   onDrain(): void {
-    for (const writer of this.#writers.splice(0)) writer.resolve()
+    for (const writer of this.#blockedWriters.splice(0)) writer.resolve()
   }
 
   onMessage(message: Buffer): void {
-    if (this.#isReplayable) this.#dropReplay()
+    if (this.#isReplayable) this.#disableReplay()
     this.#queue.push(message)
   }
 
   onEnd(error: RpcError | undefined, isLocal: boolean): void {
-    this.#end = { error }
-    this.#dropReplay()
-    for (const writer of this.#writers.splice(0)) writer.reject(error ?? endedError())
+    this.#finalStatus = { error }
+    this.#disableReplay()
+    for (const writer of this.#blockedWriters.splice(0)) writer.reject(error ?? callEndedError())
     if (isLocal && error !== undefined) this.#queue.abort(error)
     else this.#queue.end(error)
   }
@@ -138,25 +139,25 @@ export class OutgoingStream implements ClientStream, CallSink {
     return this.#isReplayable
   }
 
-  #keep(framed: Buffer): void {
-    this.#sent.push(framed)
-    this.#sentBytes += framed.length
+  #bufferForReplay(framed: Buffer): void {
+    this.#replayBuffer.push(framed)
+    this.#replayBytes += framed.length
     // Before the call has a stream nothing is sent yet, so all of it is needed.
-    if (this.#stream !== undefined && this.#sentBytes > replayBytesMax) this.#dropReplay()
+    if (this.#stream !== undefined && this.#replayBytes > maxReplayBytes) this.#disableReplay()
   }
 
-  #dropReplay(): void {
+  #disableReplay(): void {
     this.#isReplayable = false
-    this.#sent = []
+    this.#replayBuffer = []
   }
 
-  #flow(to: { isPaused: boolean }): void {
-    this.#isPaused = to.isPaused
-    if (to.isPaused) this.#stream?.pause()
+  #setPaused(state: { isPaused: boolean }): void {
+    this.#isPaused = state.isPaused
+    if (state.isPaused) this.#stream?.pause()
     else this.#stream?.resume()
   }
 }
 
-function endedError(): RpcError {
+function callEndedError(): RpcError {
   return new RpcError(Status.unavailable, 'the server has ended the call')
 }

@@ -4,47 +4,47 @@ import type { Address } from '../address.js'
 import type { ClientSocket } from './dial.js'
 
 /** The part of the runtime's sockets that is used here. */
-interface Native {
+interface NativeSocket {
   /** How many bytes it took; the rest is to come again after `drain`. Negative: it is closed. */
   write(data: Uint8Array): number
-  setNoDelay(isOn: boolean): void
+  setNoDelay(noDelay: boolean): void
   pause(): void
   resume(): void
   end(): void
   terminate(): void
 }
 
-interface Handlers {
-  open(socket: Native): void
-  handshake?(socket: Native, isVerified: boolean, problem: Coded | null): void
-  data(socket: Native, piece: Buffer): void
+interface SocketHandlers {
+  open(socket: NativeSocket): void
+  handshake?(socket: NativeSocket, isVerified: boolean, verifyError: ErrorWithCode | null): void
+  data(socket: NativeSocket, chunk: Buffer): void
   drain(): void
   end(): void
-  close(socket: Native, error?: Error): void
-  error(socket: Native, error: Error): void
-  connectError(socket: Native, error: Error): void
+  close(socket: NativeSocket, error?: Error): void
+  error(socket: NativeSocket, error: Error): void
+  connectError(socket: NativeSocket, error: Error): void
 }
 
 declare const Bun: {
   connect(
     options: ({ unix: string } | { hostname: string; port: number }) & {
-      socket: Handlers
+      socket: SocketHandlers
       tls?: object
     },
   ): Promise<unknown>
 }
 
 /** Pieces up to this size are joined before they are handed over, as Node's writev does. */
-const joinedBytesMax = 64 * 1024
+const maxCoalescedBytes = 64 * 1024
 
 type Listener = (value: never) => void
 
-type Coded = Error & { readonly code?: string }
+type ErrorWithCode = Error & { readonly code?: string }
 
 /** What is known of the server after a handshake of TLS. */
 export interface Handshake {
   /** Why its certificate is not to be trusted. */
-  readonly problem: Coded | undefined
+  readonly verifyError: ErrorWithCode | undefined
   readonly native: unknown
 }
 
@@ -55,36 +55,41 @@ export class BunSocket implements ClientSocket {
   writableLength = 0
   readonly writableHighWaterMark = 16 * 1024
   readonly #listeners = new Map<string, Listener[]>()
-  #native: Native | undefined
-  #waiting: Uint8Array[] = []
+  #native: NativeSocket | undefined
+  #writeQueue: Uint8Array[] = []
   #isCorked = false
   #isPaused = false
   #isEnding = false
 
   /** `tls` are the runtime's own settings for it. Throws for files that are not there. */
   constructor(address: Address, tls?: object) {
-    const where =
+    const target =
       'path' in address ? { unix: address.path } : { hostname: address.host, port: address.port }
-    const socket: Handlers = {
-      open: (native) => this.#open(native),
-      data: (_, piece) => {
-        this.bytesRead += piece.length
-        this.#tell('data', piece)
+    const socket: SocketHandlers = {
+      open: (native) => this.#onOpen(native),
+      data: (_, chunk) => {
+        this.bytesRead += chunk.length
+        this.#emit('data', chunk)
       },
       drain: () => this.#flush(),
-      end: () => this.#tell('end'),
+      end: () => this.#emit('end'),
       close: (_, error) => this.#close(error),
       error: (_, error) => this.#close(error),
       connectError: (_, error) => this.#close(error),
     }
     if (tls !== undefined) {
-      socket.handshake = (native, isVerified, problem) => {
-        const unknown = isVerified ? undefined : new Error('the certificate cannot be verified')
-        this.handshake = { native, problem: problem === null ? unknown : named(problem) }
-        this.#tell('secureConnect')
+      socket.handshake = (native, isVerified, verifyError) => {
+        const fallbackError = isVerified
+          ? undefined
+          : new Error('the certificate cannot be verified')
+        this.handshake = {
+          native,
+          verifyError: verifyError === null ? fallbackError : toNodeTlsError(verifyError),
+        }
+        this.#emit('secureConnect')
       }
     }
-    const options = tls === undefined ? { ...where, socket } : { ...where, socket, tls }
+    const options = tls === undefined ? { ...target, socket } : { ...target, socket, tls }
     Bun.connect(options).catch((error: Error) => this.#close(error))
   }
 
@@ -101,9 +106,9 @@ export class BunSocket implements ClientSocket {
     // The runtime's sockets never delay.
   }
 
-  write(piece: Buffer): void {
-    this.#waiting.push(piece)
-    this.writableLength += piece.length
+  write(chunk: Buffer): void {
+    this.#writeQueue.push(chunk)
+    this.writableLength += chunk.length
     if (!this.#isCorked) this.#flush()
   }
 
@@ -139,58 +144,58 @@ export class BunSocket implements ClientSocket {
     queueMicrotask(() => this.#close())
   }
 
-  #open(native: Native): void {
+  #onOpen(native: NativeSocket): void {
     this.#native = native
     if (this.destroyed) {
       native.terminate()
       return
     }
     if (this.#isPaused) native.pause()
-    this.#tell('connect')
+    this.#emit('connect')
   }
 
   #flush(): void {
     const native = this.#native
     if (native === undefined || this.destroyed) return
-    const hadToWait = this.writableLength > 0
-    while (this.#waiting.length > 0) {
-      const piece = this.#next()
-      const taken = Math.max(0, native.write(piece))
-      this.writableLength -= taken
-      if (taken === piece.length) continue
-      this.#waiting.unshift(piece.subarray(taken))
+    const hadQueuedData = this.writableLength > 0
+    while (this.#writeQueue.length > 0) {
+      const chunk = this.#nextChunk()
+      const writtenBytes = Math.max(0, native.write(chunk))
+      this.writableLength -= writtenBytes
+      if (writtenBytes === chunk.length) continue
+      this.#writeQueue.unshift(chunk.subarray(writtenBytes))
       return
     }
     if (this.#isEnding) native.end()
-    else if (hadToWait) this.#tell('drain')
+    else if (hadQueuedData) this.#emit('drain')
   }
 
-  #next(): Uint8Array {
-    const [first = Buffer.alloc(0)] = this.#waiting
-    const isJoined = this.#waiting.length > 1 && this.writableLength <= joinedBytesMax
-    if (isJoined) return Buffer.concat(this.#waiting.splice(0))
-    this.#waiting.shift()
+  #nextChunk(): Uint8Array {
+    const [first = Buffer.alloc(0)] = this.#writeQueue
+    const shouldCoalesce = this.#writeQueue.length > 1 && this.writableLength <= maxCoalescedBytes
+    if (shouldCoalesce) return Buffer.concat(this.#writeQueue.splice(0))
+    this.#writeQueue.shift()
     return first
   }
 
   #close(error?: Error): void {
     this.destroyed = true
-    if (error !== undefined) this.#tell('error', named(error))
-    this.#tell('close')
+    if (error !== undefined) this.#emit('error', toNodeTlsError(error))
+    this.#emit('close')
     this.#listeners.clear()
   }
 
-  #tell(event: string, value?: Buffer | Error): void {
+  #emit(event: string, value?: Buffer | Error): void {
     for (const listener of this.#listeners.get(event) ?? []) listener(value as never)
   }
 }
 
 /** What node:tls makes of an error of TLS: a code that says which, and OpenSSL's reason. */
-function named(error: Coded): Coded {
+function toNodeTlsError(error: ErrorWithCode): ErrorWithCode {
   const [, reason] = /^error:[0-9a-f]+:SSL routines:[^:]*:(\w+)$/.exec(error.message) ?? []
   if (reason === undefined) return error
-  const words = reason.toLowerCase().replaceAll('_', ' ')
-  return Object.assign(error, { code: `ERR_SSL_${reason}`, reason: words })
+  const reasonText = reason.toLowerCase().replaceAll('_', ' ')
+  return Object.assign(error, { code: `ERR_SSL_${reason}`, reason: reasonText })
 }
 
 export const dial = (address: Address): ClientSocket => new BunSocket(address)

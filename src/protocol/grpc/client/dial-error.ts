@@ -1,9 +1,9 @@
 // dial-error.ts: why an address could not be reached: a name for programs, and words for a person.
 // The most common mistakes (nothing listens there, TLS where there is none, none where there is)
 // look alike in what the libraries throw; the original stays as the cause.
-import { type Address, addressText } from '../address.js'
-import { ConnectionFault } from '../h2/frames.js'
-import { type TlsAlert, tlsAlert } from '../tls/tls-alert.js'
+import { type Address, formatAddress } from '../address.js'
+import { Http2ConnectionError } from '../h2/frames.js'
+import { parseTlsAlert, type TlsAlert } from '../tls/tls-alert.js'
 
 /** What went wrong, as far as this end can tell. */
 export type DialFault =
@@ -45,7 +45,7 @@ export class DialError extends Error {
     { fault, reason, usesTls }: { fault: DialFault; reason: string; usesTls: boolean },
     options?: ErrorOptions,
   ) {
-    super(`${addressText(address)}: ${reason}`, options)
+    super(`${formatAddress(address)}: ${reason}`, options)
     this.address = address
     this.usesTls = usesTls
     this.fault = fault
@@ -53,24 +53,24 @@ export class DialError extends Error {
   }
 }
 
-export function dialError(address: Address, error: unknown, usesTls: boolean): DialError {
+export function toDialError(address: Address, error: unknown, usesTls: boolean): DialError {
   if (error instanceof DialError) return error
-  const [fault, reason] = faultOf(error, usesTls)
+  const [fault, reason] = classifyError(error, usesTls)
   return new DialError(address, { fault, reason, usesTls }, { cause: error })
 }
 
-type Named = readonly [DialFault, reason: string]
+type FaultAndReason = readonly [DialFault, reason: string]
 
-function faultOf(error: unknown, usesTls: boolean): Named {
+function classifyError(error: unknown, usesTls: boolean): FaultAndReason {
   const hint = usesTls ? '' : ' (does it expect TLS?)'
   if (!(error instanceof Error)) return ['hungUp', `closed the connection at once${hint}`]
   const code = 'code' in error ? String(error.code) : ''
-  const alert = tlsAlert({ code })
-  const known = alert === undefined ? faults[code] : alertFaults[alert]
-  if (known !== undefined) return known
+  const alert = parseTlsAlert({ code })
+  const knownFault = alert === undefined ? faultsByErrorCode[code] : faultsByAlert[alert]
+  if (knownFault !== undefined) return knownFault
   if (code === 'ECONNRESET' || code === 'EPIPE') return ['hungUp', `connection reset${hint}`]
-  if (error instanceof ConnectionFault) return ['noHttp2', `does not speak HTTP/2${hint}`]
-  if (code === wrongNameCode) return ['wrongName', error.message]
+  if (error instanceof Http2ConnectionError) return ['noHttp2', `does not speak HTTP/2${hint}`]
+  if (code === hostnameMismatchCode) return ['wrongName', error.message]
   if (code === 'EPROTO' || code.startsWith('ERR_SSL_')) {
     return ['tlsFailed', `TLS failed: ${sslReason(error)}`]
   }
@@ -78,14 +78,17 @@ function faultOf(error: unknown, usesTls: boolean): Named {
 }
 
 /** Node's, which ours have, too: see server-certificate.ts. */
-const wrongNameCode = 'ERR_TLS_CERT_ALTNAME_INVALID'
+const hostnameMismatchCode = 'ERR_TLS_CERT_ALTNAME_INVALID'
 
 /** Go's words, by which people search. */
-const unknownAuthority: Named = ['unknownAuthority', 'certificate signed by unknown authority']
-const noTls: Named = ['noTls', 'does not speak TLS']
-const certificateRefused: Named = ['certificateRefused', 'refuses the client certificate']
+const unknownAuthority: FaultAndReason = [
+  'unknownAuthority',
+  'certificate signed by unknown authority',
+]
+const noTls: FaultAndReason = ['noTls', 'does not speak TLS']
+const certificateRefused: FaultAndReason = ['certificateRefused', 'refuses the client certificate']
 
-const faults: Readonly<Record<string, Named>> = {
+const faultsByErrorCode: Readonly<Record<string, FaultAndReason>> = {
   ECONNREFUSED: ['refused', 'connection refused'],
   ENOENT: ['noSocket', 'no such socket'],
   ENOTFOUND: ['noSuchHost', 'no such host'],
@@ -107,7 +110,7 @@ const faults: Readonly<Record<string, Named>> = {
   ERR_SSL_PACKET_LENGTH_TOO_LONG: noTls,
 }
 
-const alertFaults: Readonly<Partial<Record<TlsAlert, Named>>> = {
+const faultsByAlert: Readonly<Partial<Record<TlsAlert, FaultAndReason>>> = {
   NO_APPLICATION_PROTOCOL: ['noHttp2OverTls', 'does not speak HTTP/2 over TLS'],
   CERTIFICATE_REQUIRED: ['certificateMissing', 'asks for a client certificate'],
   BAD_CERTIFICATE: certificateRefused,

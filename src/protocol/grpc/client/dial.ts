@@ -2,20 +2,20 @@
 // has dial-bun.ts in the place of this file (packaging/binary.mjs).
 import net, { type LookupFunction } from 'node:net'
 import type { Address } from '../address.js'
-import { type Lending, lendingSocket } from './read-buffer.js'
+import { openWithReadBuffer, type ZeroCopyReads } from './read-buffer.js'
 
 /** What a client's connection needs of a socket: a part of Node's. */
-export interface ClientSocket extends Partial<Lending> {
+export interface ClientSocket extends Partial<ZeroCopyReads> {
   readonly destroyed: boolean
   readonly bytesRead: number
   readonly writableLength: number
   readonly writableHighWaterMark: number
-  on(event: 'data', listener: (piece: Buffer) => void): unknown
+  on(event: 'data', listener: (chunk: Buffer) => void): unknown
   on(event: 'error', listener: (error: Error) => void): unknown
   on(event: 'drain' | 'close', listener: () => void): unknown
   once(event: 'connect' | 'secureConnect' | 'end' | 'close', listener: () => void): unknown
-  setNoDelay(isOn: boolean): unknown
-  write(piece: Buffer): unknown
+  setNoDelay(noDelay: boolean): unknown
+  write(chunk: Buffer): unknown
   cork(): void
   uncork(): void
   pause(): unknown
@@ -25,7 +25,7 @@ export interface ClientSocket extends Partial<Lending> {
 }
 
 export function dial(address: Address, lookup?: LookupFunction): ClientSocket {
-  return lendingSocket((onread) => {
+  return openWithReadBuffer((onread) => {
     if ('path' in address) return net.connect({ path: address.path, onread })
     const { host, port } = address
     return net.connect({ host, port, onread, ...(lookup !== undefined && { lookup }) })

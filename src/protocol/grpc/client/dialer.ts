@@ -10,8 +10,8 @@ import type { Random } from '../../../platform/random.js'
 import type { Address } from '../address.js'
 import { closingError, RpcError, Status } from '../status.js'
 import { backoffMs } from './backoff.js'
-import { ClientSession, type ConnectionOptions, type ConnectionWatcher } from './client-session.js'
-import { DialError, type DialFault, dialError } from './dial-error.js'
+import { ClientSession, type ClientSessionOptions, type SessionObserver } from './client-session.js'
+import { DialError, type DialFault, toDialError } from './dial-error.js'
 import { Pool } from './pool.js'
 
 /** A healthy server on the other side of the world still answers first. */
@@ -21,26 +21,26 @@ const staggerMs = 250
 const dialTimeoutMs = 20_000
 
 /** Calls that wait hold their request in memory. */
-const waitersMax = 100_000
+const maxWaitingCalls = 100_000
 
 /** Why an address failed, and whether it will go on to, however long one waits. */
-export interface Verdict {
+export interface DialDiagnosis {
   readonly error: Error
-  readonly isLasting: boolean
+  readonly isPermanent: boolean
 }
 
 /** Looks closer at failures, and answers for each of them. */
-export type Judge = (failures: readonly DialError[]) => Promise<readonly Verdict[]>
+export type DialDiagnoser = (failures: readonly DialError[]) => Promise<readonly DialDiagnosis[]>
 
 /** A call in search of a connection. */
-export interface Waiter {
+export interface WaitingCall {
   /** May be sent before the peer has shown that it speaks HTTP/2. */
   readonly isEager: boolean
   start(connection: ClientSession): void
   end(error: RpcError): void
 }
 
-export interface DialerOptions extends Omit<ConnectionOptions, 'address' | 'hasOthers'> {
+export interface DialerOptions extends Omit<ClientSessionOptions, 'address' | 'hasOtherAddresses'> {
   /** At least one. The first that answers is used; the others stand by. */
   readonly addresses: readonly Address[]
   /** Many calls go to all addresses in turn. */
@@ -50,29 +50,29 @@ export interface DialerOptions extends Omit<ConnectionOptions, 'address' | 'hasO
    * Asked after each round in which all addresses failed, until one answers. Calls that wait end
    * when it sees no hope for any of them. Absent: they wait until their deadline.
    */
-  readonly judge?: Judge | undefined
+  readonly diagnose?: DialDiagnoser | undefined
 }
 
 export class Dialer {
   everConnected = false
   isClosed = false
   readonly #options: DialerOptions
-  readonly #waiters = new Set<Waiter>()
+  readonly #waitingCalls = new Set<WaitingCall>()
   readonly #connections = new Set<ClientSession>() // all that are not closed
   readonly #attempts = new Map<ClientSession, Timer>() // those of the round, with their time limits
   readonly #errors = new Map<Address, DialError>() // the last failure of each address
-  readonly #verdicts = new Map<Address, { fault: DialFault; verdict: Verdict }>()
-  #isJudging = false
+  readonly #diagnoses = new Map<Address, { fault: DialFault; diagnosis: DialDiagnosis }>()
+  #isDiagnosing = false
   readonly #pool: Pool | undefined
-  #untried: Address[] = [] // of the round
-  #isRound = false
+  #untriedAddresses: Address[] = [] // of the round
+  #isRoundActive = false
   current: ClientSession | undefined
-  #first = 0 // index of the address that a round begins with
+  #firstAddressIndex = 0 // index of the address that a round begins with
   #failedRounds = 0
-  #notBefore = Number.NEGATIVE_INFINITY // when the next round may begin, on the clock
-  #stagger: Timer | undefined
-  #backoff: Timer | undefined
-  readonly #whenEmpty: (() => void)[] = []
+  #nextRoundAt = Number.NEGATIVE_INFINITY // when the next round may begin, on the clock
+  #staggerTimer: Timer | undefined
+  #backoffTimer: Timer | undefined
+  readonly #closeCallbacks: (() => void)[] = []
 
   constructor(options: DialerOptions) {
     this.#options = options
@@ -80,79 +80,81 @@ export class Dialer {
     if (isSpread && addresses.length > 1) {
       this.#pool = new Pool({ addresses, clock, open: (address) => this.#openPooled(address) })
     }
-    this.#dial()
+    this.#startRound()
   }
 
   /** Why nothing can be reached, one reason an address; undefined when nothing failed yet. */
   get lastError(): Error | undefined {
-    return this.#together(this.#errors)
+    return this.#combineErrors(this.#errors)
   }
 
   /**
    * The same for a call that gives up. Where somebody judges failures, an address that has not
    * answered yet is one, too.
    */
-  get obstacle(): Error | undefined {
-    if (this.#options.judge === undefined) return this.lastError
+  get timeoutCause(): Error | undefined {
+    if (this.#options.diagnose === undefined) return this.lastError
     const errors = new Map(this.#errors)
     for (const connection of this.#attempts.keys()) {
       const { address } = connection
-      if (!errors.has(address)) errors.set(address, this.#silence(connection))
+      if (!errors.has(address)) errors.set(address, this.#noResponseError(connection))
     }
-    return this.#together(errors)
+    return this.#combineErrors(errors)
   }
 
-  #together(failures: ReadonlyMap<Address, DialError>): Error | undefined {
-    const errors = [...failures.values()].map((one) => this.#verdictOn(one)?.error ?? one)
+  #combineErrors(failures: ReadonlyMap<Address, DialError>): Error | undefined {
+    const errors = [...failures.values()].map(
+      (failure) => this.#cachedDiagnosis(failure)?.error ?? failure,
+    )
     if (errors.length <= 1) return errors[0]
     return new AggregateError(errors, errors.map((error) => error.message).join('; '))
   }
 
   /** Starts the call on a connection, now or when there is one. */
-  serve(waiter: Waiter): void {
+  schedule(call: WaitingCall): void {
     if (this.isClosed) {
-      waiter.end(closingError({ unprocessed: true }))
+      call.end(closingError({ unprocessed: true }))
       return
     }
     // A connection may be gone before its close event says so.
-    if (this.current?.takesCalls === false) this.#lose(this.current)
-    const next = this.#pool?.next() ?? this.current
-    if (this.#waiters.size === 0 && next?.hasRoom === true) {
-      waiter.start(next)
+    if (this.current?.acceptsCalls === false) this.#onConnectionLost(this.current)
+    const connection = this.#pool?.next() ?? this.current
+    if (this.#waitingCalls.size === 0 && connection?.hasCapacity === true) {
+      call.start(connection)
       return
     }
-    if (this.#waiters.size >= waitersMax) {
-      const details = `more than ${waitersMax} calls wait for a connection`
-      waiter.end(new RpcError(Status.resourceExhausted, details, { unprocessed: true }))
+    if (this.#waitingCalls.size >= maxWaitingCalls) {
+      const details = `more than ${maxWaitingCalls} calls wait for a connection`
+      call.end(new RpcError(Status.resourceExhausted, details, { unprocessed: true }))
       return
     }
-    this.#waiters.add(waiter)
+    this.#waitingCalls.add(call)
     if (this.current !== undefined) return // onRoom() tells of its turn
-    if (!this.#isRound) this.#dialWhenDue()
-    else if (waiter.isEager) this.#startEager()
+    if (!this.#isRoundActive) this.#scheduleRound()
+    else if (call.isEager) this.#startEagerCalls()
   }
 
   /** The call gave up waiting. */
-  forget(waiter: Waiter): void {
-    this.#waiters.delete(waiter)
-    if (this.#waiters.size === 0) this.#cancelBackoff()
+  unschedule(call: WaitingCall): void {
+    this.#waitingCalls.delete(call)
+    if (this.#waitingCalls.size === 0) this.#cancelBackoff()
   }
 
   switchAddress(): void {
-    if (this.current !== undefined && !this.#pool?.isSpread) this.#leave(this.current)
+    if (this.current !== undefined && !this.#pool?.isBalancing) this.#switchFrom(this.current)
   }
 
   /** Later calls go to the next address; those under way stay where they are. */
-  #leave(connection: ClientSession): void {
+  #switchFrom(connection: ClientSession): void {
     const { addresses } = this.#options
     if (connection !== this.current || addresses.length === 1) return
-    this.#first = (addresses.indexOf(connection.address) + 1) % addresses.length
-    this.#lose(connection)
+    this.#firstAddressIndex = (addresses.indexOf(connection.address) + 1) % addresses.length
+    this.#onConnectionLost(connection)
     connection.drain()
   }
 
-  #connectionOptions(address: Address): ConnectionOptions {
-    return { ...this.#options, address, hasOthers: this.#options.addresses.length > 1 }
+  #connectionOptions(address: Address): ClientSessionOptions {
+    return { ...this.#options, address, hasOtherAddresses: this.#options.addresses.length > 1 }
   }
 
   /** Resolves when every connection is gone. */
@@ -161,49 +163,54 @@ export class Dialer {
     this.#endRound()
     this.#cancelBackoff()
     this.current = undefined
-    const waiters = [...this.#waiters]
-    this.#waiters.clear()
-    for (const waiter of waiters) waiter.end(closingError({ unprocessed: true }))
+    const calls = [...this.#waitingCalls]
+    this.#waitingCalls.clear()
+    for (const call of calls) call.end(closingError({ unprocessed: true }))
     for (const connection of this.#connections) connection.close()
     if (this.#connections.size === 0) return Promise.resolve()
     return new Promise((resolve) => {
-      this.#whenEmpty.push(resolve)
+      this.#closeCallbacks.push(resolve)
     })
   }
 
-  #dial(): void {
+  #startRound(): void {
     const { addresses } = this.#options
-    this.#isRound = true
-    this.#untried = [...addresses.slice(this.#first), ...addresses.slice(0, this.#first)]
+    this.#isRoundActive = true
+    this.#untriedAddresses = [
+      ...addresses.slice(this.#firstAddressIndex),
+      ...addresses.slice(0, this.#firstAddressIndex),
+    ]
     this.#tryNext()
   }
 
   #tryNext(): void {
-    this.#stagger?.cancel()
-    this.#stagger = undefined
-    const address = this.#untried.shift()
+    this.#staggerTimer?.cancel()
+    this.#staggerTimer = undefined
+    const address = this.#untriedAddresses.shift()
     if (address === undefined) return
     const { clock } = this.#options
-    const connection = new ClientSession(this.#connectionOptions(address), this.#watcher)
+    const connection = new ClientSession(this.#connectionOptions(address), this.#observer)
     this.#connections.add(connection)
-    const limit = clock.after(dialTimeoutMs, () => connection.close(this.#silence(connection)))
-    this.#attempts.set(connection, limit)
-    if (this.#untried.length > 0) {
-      this.#stagger = clock.after(staggerMs, () => this.#tryNext())
+    const timeout = clock.after(dialTimeoutMs, () =>
+      connection.close(this.#noResponseError(connection)),
+    )
+    this.#attempts.set(connection, timeout)
+    if (this.#untriedAddresses.length > 0) {
+      this.#staggerTimer = clock.after(staggerMs, () => this.#tryNext())
     }
   }
 
-  readonly #watcher: ConnectionWatcher = {
-    onOpen: () => this.#startEager(),
-    onReady: (connection) => this.#win(connection),
-    onRoom: (connection) => this.#start(connection),
-    onDraining: (connection) => this.#lose(connection),
-    onSilence: (connection) => this.#leave(connection),
+  readonly #observer: SessionObserver = {
+    onOpen: () => this.#startEagerCalls(),
+    onReady: (connection) => this.#onAttemptSucceeded(connection),
+    onCapacity: (connection) => this.#startWaitingCalls(connection),
+    onDraining: (connection) => this.#onConnectionLost(connection),
+    onStall: (connection) => this.#switchFrom(connection),
     onClosed: (connection, error) => {
       this.#connections.delete(connection)
-      if (this.#attempts.has(connection)) this.#fail(connection, error)
-      else this.#lose(connection)
-      this.#tellIfEmpty()
+      if (this.#attempts.has(connection)) this.#onAttemptFailed(connection, error)
+      else this.#onConnectionLost(connection)
+      this.#notifyIfAllClosed()
     },
   }
 
@@ -213,154 +220,154 @@ export class Dialer {
     const connection = new ClientSession(this.#connectionOptions(address), {
       onOpen: ignore,
       onReady: ignore,
-      onRoom: ignore,
+      onCapacity: ignore,
       onDraining: ignore,
-      onSilence: ignore,
+      onStall: ignore,
       onClosed: () => {
         this.#connections.delete(connection)
-        this.#tellIfEmpty()
+        this.#notifyIfAllClosed()
       },
     })
     this.#connections.add(connection)
     return connection
   }
 
-  #tellIfEmpty(): void {
+  #notifyIfAllClosed(): void {
     if (this.#connections.size > 0) return
-    for (const tell of this.#whenEmpty.splice(0)) tell()
+    for (const resolve of this.#closeCallbacks.splice(0)) resolve()
   }
 
   /** Calls that may be sent twice do not wait for the peer's first words. */
-  #startEager(): void {
+  #startEagerCalls(): void {
     for (const connection of this.#attempts.keys()) {
-      if (connection.state !== 'open' || !connection.takesCalls) continue
-      this.#start(connection)
+      if (connection.state !== 'open' || !connection.acceptsCalls) continue
+      this.#startWaitingCalls(connection)
       return
     }
   }
 
   /** Calls that wait, in their order and as long as there is room. */
-  #start(connection: ClientSession): void {
-    const isTrusted = connection === this.current
-    for (const waiter of this.#waiters) {
-      if (!isTrusted && !waiter.isEager) continue
-      if (!connection.hasRoom) return
-      this.#waiters.delete(waiter)
-      waiter.start(connection)
+  #startWaitingCalls(connection: ClientSession): void {
+    const isCurrent = connection === this.current
+    for (const call of this.#waitingCalls) {
+      if (!isCurrent && !call.isEager) continue
+      if (!connection.hasCapacity) return
+      this.#waitingCalls.delete(call)
+      call.start(connection)
     }
   }
 
-  #win(connection: ClientSession): void {
-    const limit = this.#attempts.get(connection)
-    if (limit === undefined) return
-    limit.cancel()
+  #onAttemptSucceeded(connection: ClientSession): void {
+    const timeout = this.#attempts.get(connection)
+    if (timeout === undefined) return
+    timeout.cancel()
     this.#attempts.delete(connection)
     this.#endRound()
     this.#errors.clear()
     this.everConnected = true
     this.current = connection
     this.#pool?.add(connection)
-    this.#start(connection)
+    this.#startWaitingCalls(connection)
   }
 
-  #fail(connection: ClientSession, error: unknown): void {
+  #onAttemptFailed(connection: ClientSession, error: unknown): void {
     this.#attempts.get(connection)?.cancel()
     this.#attempts.delete(connection)
     const { tls } = this.#options
-    this.#errors.set(connection.address, dialError(connection.address, error, tls !== undefined))
-    if (this.#untried.length > 0) {
+    this.#errors.set(connection.address, toDialError(connection.address, error, tls !== undefined))
+    if (this.#untriedAddresses.length > 0) {
       this.#tryNext()
       return
     }
     if (this.#attempts.size > 0) return
-    this.#isRound = false
-    this.#putOff()
-    if (this.#waiters.size > 0) this.#dialWhenDue()
-    if (!this.everConnected) void this.#judge()
+    this.#isRoundActive = false
+    this.#backOff()
+    if (this.#waitingCalls.size > 0) this.#scheduleRound()
+    if (!this.everConnected) void this.#diagnoseFailures()
   }
 
-  #silence({ address, state }: ClientSession): DialError {
+  #noResponseError({ address, state }: ClientSession): DialError {
     const fault = state === 'dialing' ? 'noAnswer' : 'silent'
     const usesTls = this.#options.tls !== undefined
     return new DialError(address, { fault, reason: 'does not answer', usesTls })
   }
 
   /** A server that has answered once may do so again, whatever it says meanwhile. */
-  async #judge(): Promise<void> {
-    const { addresses, judge } = this.#options
-    if (judge === undefined || this.#isJudging) return
-    this.#isJudging = true
+  async #diagnoseFailures(): Promise<void> {
+    const { addresses, diagnose } = this.#options
+    if (diagnose === undefined || this.#isDiagnosing) return
+    this.#isDiagnosing = true
     const failures = [...this.#errors.values()]
-    const news = failures.filter((failure) => this.#verdictOn(failure) === undefined)
-    const verdicts = await judge(news)
-    news.forEach(({ address, fault }, at) => {
-      const verdict = verdicts[at]
-      if (verdict !== undefined) this.#verdicts.set(address, { fault, verdict })
+    const newFailures = failures.filter((failure) => this.#cachedDiagnosis(failure) === undefined)
+    const diagnoses = await diagnose(newFailures)
+    newFailures.forEach(({ address, fault }, index) => {
+      const diagnosis = diagnoses[index]
+      if (diagnosis !== undefined) this.#diagnoses.set(address, { fault, diagnosis })
     })
-    this.#isJudging = false
+    this.#isDiagnosing = false
     if (this.everConnected || this.isClosed || failures.length < addresses.length) return
-    if (failures.some((failure) => this.#verdictOn(failure)?.isLasting !== true)) return
+    if (failures.some((failure) => this.#cachedDiagnosis(failure)?.isPermanent !== true)) return
     const cause = this.lastError
-    const waiters = [...this.#waiters]
-    this.#waiters.clear()
+    const calls = [...this.#waitingCalls]
+    this.#waitingCalls.clear()
     this.#cancelBackoff()
-    for (const waiter of waiters) {
-      const more = { cause, unprocessed: true }
-      waiter.end(new RpcError(Status.failedPrecondition, 'no address can be used', more))
+    for (const call of calls) {
+      const errorOptions = { cause, unprocessed: true }
+      call.end(new RpcError(Status.failedPrecondition, 'no address can be used', errorOptions))
     }
   }
 
   /** What was found out about such a failure of that address before. */
-  #verdictOn({ address, fault }: DialError): Verdict | undefined {
-    const judged = this.#verdicts.get(address)
-    return judged?.fault === fault ? judged.verdict : undefined
+  #cachedDiagnosis({ address, fault }: DialError): DialDiagnosis | undefined {
+    const cached = this.#diagnoses.get(address)
+    return cached?.fault === fault ? cached.diagnosis : undefined
   }
 
-  #dialWhenDue(): void {
+  #scheduleRound(): void {
     const { clock } = this.#options
-    const delayMs = this.#notBefore - clock.now()
+    const delayMs = this.#nextRoundAt - clock.now()
     if (delayMs <= 0) {
-      this.#dial()
+      this.#startRound()
       return
     }
-    if (this.#backoff !== undefined) return
-    this.#backoff = clock.after(delayMs, () => {
-      this.#backoff = undefined
-      this.#dial()
+    if (this.#backoffTimer !== undefined) return
+    this.#backoffTimer = clock.after(delayMs, () => {
+      this.#backoffTimer = undefined
+      this.#startRound()
     })
     // Nothing else may keep the process alive now, yet a call waits for this.
-    this.#backoff.hold?.()
+    this.#backoffTimer.hold?.()
   }
 
-  #lose(connection: ClientSession): void {
+  #onConnectionLost(connection: ClientSession): void {
     if (this.current !== connection) return
     this.current = undefined
     if (connection.wasUsed) this.#failedRounds = 0
-    else this.#putOff() // a server that takes no call is no better than none
-    if (this.#waiters.size > 0) this.#dialWhenDue()
+    else this.#backOff() // a server that takes no call is no better than none
+    if (this.#waitingCalls.size > 0) this.#scheduleRound()
   }
 
   /** The round came to nothing. */
-  #putOff(): void {
+  #backOff(): void {
     const { clock, random } = this.#options
     this.#failedRounds++
-    this.#notBefore = clock.now() + backoffMs(this.#failedRounds, random)
+    this.#nextRoundAt = clock.now() + backoffMs(this.#failedRounds, random)
   }
 
   #endRound(): void {
-    this.#isRound = false
-    this.#untried = []
-    this.#stagger?.cancel()
-    this.#stagger = undefined
-    for (const [connection, limit] of this.#attempts) {
-      limit.cancel()
+    this.#isRoundActive = false
+    this.#untriedAddresses = []
+    this.#staggerTimer?.cancel()
+    this.#staggerTimer = undefined
+    for (const [connection, timeout] of this.#attempts) {
+      timeout.cancel()
       connection.close()
     }
     this.#attempts.clear()
   }
 
   #cancelBackoff(): void {
-    this.#backoff?.cancel()
-    this.#backoff = undefined
+    this.#backoffTimer?.cancel()
+    this.#backoffTimer = undefined
   }
 }

@@ -8,72 +8,72 @@ import type { Address } from '../address.js'
 import type { ClientSession } from './client-session.js'
 
 /** Calls that are not worth a connection to each address. */
-const callsAlone = 10
+const callsBeforeBalancing = 10
 
 /** Between attempts to reach one address. */
-const pauseMs = 5000
+const redialIntervalMs = 5000
 
-interface PoolParts {
+interface PoolDeps {
   readonly addresses: readonly Address[]
   readonly clock: Clock
   open(address: Address): ClientSession
 }
 
-interface PoolPlace {
+interface PoolEntry {
   readonly address: Address
   connection: ClientSession | undefined
   /** When the address may be dialled again, on the clock. */
-  notBefore: number
+  nextDialAt: number
 }
 
 export class Pool {
-  readonly #parts: PoolParts
-  readonly #places: readonly PoolPlace[]
+  readonly #deps: PoolDeps
+  readonly #entries: readonly PoolEntry[]
   #callCount = 0
-  #turn = 0
+  #cursor = 0
 
-  constructor(parts: PoolParts) {
-    this.#parts = parts
-    this.#places = parts.addresses.map((address) => {
-      return { address, connection: undefined, notBefore: Number.NEGATIVE_INFINITY }
+  constructor(deps: PoolDeps) {
+    this.#deps = deps
+    this.#entries = deps.addresses.map((address) => {
+      return { address, connection: undefined, nextDialAt: Number.NEGATIVE_INFINITY }
     })
   }
 
   /** The dialer found this one. */
   add(connection: ClientSession): void {
-    const place = this.#places.find(({ address }) => address === connection.address)
-    if (place !== undefined && !isAlive(place)) place.connection = connection
+    const entry = this.#entries.find(({ address }) => address === connection.address)
+    if (entry !== undefined && !isAlive(entry)) entry.connection = connection
   }
 
   /** Where the next call goes; undefined: where the dialer says. */
   next(): ClientSession | undefined {
     this.#callCount++
-    if (this.#callCount <= callsAlone) return undefined
-    let silent: ClientSession | undefined
-    for (let passed = 0; passed < this.#places.length; passed++) {
-      this.#turn = (this.#turn + 1) % this.#places.length
-      const place = this.#places[this.#turn]
-      if (place === undefined) continue
-      if (!isAlive(place)) this.#dial(place)
-      const { connection } = place
-      if (connection?.state !== 'ready' || !connection.hasRoom) continue
-      if (!connection.isSilent) return connection
-      silent ??= connection
+    if (this.#callCount <= callsBeforeBalancing) return undefined
+    let stalledConnection: ClientSession | undefined
+    for (let visited = 0; visited < this.#entries.length; visited++) {
+      this.#cursor = (this.#cursor + 1) % this.#entries.length
+      const entry = this.#entries[this.#cursor]
+      if (entry === undefined) continue
+      if (!isAlive(entry)) this.#dial(entry)
+      const { connection } = entry
+      if (connection?.state !== 'ready' || !connection.hasCapacity) continue
+      if (!connection.isStalled) return connection
+      stalledConnection ??= connection
     }
-    return silent
+    return stalledConnection
   }
 
   /** Whether a call that is sent again goes elsewhere by itself. */
-  get isSpread(): boolean {
-    return this.#places.filter(({ connection }) => connection?.state === 'ready').length > 1
+  get isBalancing(): boolean {
+    return this.#entries.filter(({ connection }) => connection?.state === 'ready').length > 1
   }
 
-  #dial(place: PoolPlace): void {
-    const now = this.#parts.clock.now()
-    if (now < place.notBefore) return
-    place.notBefore = now + pauseMs
-    place.connection = this.#parts.open(place.address)
+  #dial(entry: PoolEntry): void {
+    const now = this.#deps.clock.now()
+    if (now < entry.nextDialAt) return
+    entry.nextDialAt = now + redialIntervalMs
+    entry.connection = this.#deps.open(entry.address)
   }
 }
 
-const isAlive = ({ connection }: PoolPlace): boolean => connection?.takesCalls === true
+const isAlive = ({ connection }: PoolEntry): boolean => connection?.acceptsCalls === true

@@ -3,24 +3,26 @@
 import type { OnReadOpts, Socket } from 'node:net'
 
 /** As much as Node asks for at once. */
-const readBytes = 64 * 1024
+const readBufferBytes = 64 * 1024
 
-export interface Lending {
+export interface ZeroCopyReads {
   /** From now on a piece of data is valid only until its listeners return; before, it lasts. */
-  lend(): void
+  enableZeroCopy(): void
 }
 
-export function lendingSocket<S extends Socket>(open: (onread: OnReadOpts) => S): S & Lending {
-  const buffer = Buffer.allocUnsafeSlow(readBytes)
-  let isLent = false
+export function openWithReadBuffer<S extends Socket>(
+  open: (onread: OnReadOpts) => S,
+): S & ZeroCopyReads {
+  const buffer = Buffer.allocUnsafeSlow(readBufferBytes)
+  let isZeroCopy = false
   const callback = (size: number): boolean => {
-    const piece = buffer.subarray(0, size)
-    socket.emit('data', isLent ? piece : Buffer.from(piece))
+    const chunk = buffer.subarray(0, size)
+    socket.emit('data', isZeroCopy ? chunk : Buffer.from(chunk))
     return true
   }
-  const lend = (): void => {
-    isLent = true
+  const enableZeroCopy = (): void => {
+    isZeroCopy = true
   }
-  const socket = Object.assign(open({ buffer, callback }), { lend })
+  const socket = Object.assign(open({ buffer, callback }), { enableZeroCopy })
   return socket
 }

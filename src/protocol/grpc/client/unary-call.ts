@@ -1,78 +1,78 @@
 // unary-call.ts: one request, one answer, on top of a call.
 
-import { frame, sendError } from '../frame.js'
 import type { Stream } from '../h2/stream.js'
+import { checkSendSize, frameMessage } from '../message-framing.js'
 import { RpcError, Status } from '../status.js'
-import { Call, type CallOptions, type CallParts, type CallSink } from './call.js'
+import { Call, type CallDelegate, type CallDeps, type CallOptions } from './call.js'
 
 export function unaryCall(
-  parts: CallParts,
+  deps: CallDeps,
   path: string,
   request: Uint8Array,
   options: CallOptions,
 ): Promise<Buffer> {
-  const refusal = sendError(request, parts.sendMaxBytes)
-  if (refusal !== undefined) return Promise.reject(refusal)
+  const sizeError = checkSendSize(request, deps.sendMaxBytes)
+  if (sizeError !== undefined) return Promise.reject(sizeError)
   return new Promise((resolve, reject) => {
-    const asked = {
-      parts,
+    const state = {
+      deps,
       path,
       options,
-      request: frame(request),
+      request: frameMessage(request),
       resolve,
       reject,
-      copies: undefined,
+      attempts: undefined,
     }
-    new UnarySink(asked).begin()
+    new UnaryAttempt(state).start()
   })
 }
 
-interface Asked {
-  readonly parts: CallParts
+interface UnaryCallState {
+  readonly deps: CallDeps
   readonly path: string
   readonly options: CallOptions
   readonly request: Buffer
-  resolve(answer: Buffer): void
+  resolve(response: Buffer): void
   reject(error: RpcError): void
   /** All copies; undefined as long as there is one. */
-  copies: UnarySink[] | undefined
+  attempts: UnaryAttempt[] | undefined
 }
 
 /** One for each member of most clusters. */
-const copiesMax = 3
+const maxAttempts = 3
 
 /**
  * One copy of a call. When its peer is silent there is another one beside it, and the first end
  * counts, an error as well: whoever made the call may try again, without the silent one.
  */
-class UnarySink implements CallSink {
-  readonly #asked: Asked
+class UnaryAttempt implements CallDelegate {
+  readonly #state: UnaryCallState
   readonly #call: Call
-  #isOver = false
-  #answer: Buffer | undefined
-  #count = 0
+  #isCanceled = false
+  #response: Buffer | undefined
+  #messageCount = 0
 
-  constructor(asked: Asked) {
-    this.#asked = asked
-    this.#call = new Call(asked.parts, asked.path, asked.options, this)
+  constructor(state: UnaryCallState) {
+    this.#state = state
+    this.#call = new Call(state.deps, state.path, state.options, this)
   }
 
-  begin(): void {
-    this.#call.begin()
+  start(): void {
+    this.#call.dispatch()
   }
 
   /** Not instead of the first one: it may be that the answer just takes its time. */
-  onSilence(): void {
-    this.#asked.copies ??= [this]
-    const { copies } = this.#asked
-    if (copies.at(-1) !== this || copies.length === copiesMax) return
-    const next = new UnarySink(this.#asked)
-    copies.push(next)
-    next.begin()
+  onStall(): void {
+    this.#state.attempts ??= [this]
+    const { attempts } = this.#state
+    if (attempts.at(-1) !== this || attempts.length === maxAttempts) return
+    const nextAttempt = new UnaryAttempt(this.#state)
+    attempts.push(nextAttempt)
+    nextAttempt.start()
   }
 
   onStream(stream: Stream): void {
-    stream.writeLast(this.#asked.request)
+    stream.writeLast(this.#state.request)
   }
 
   onStreamLost(): void {}
@@ -80,28 +80,28 @@ class UnarySink implements CallSink {
   onDrain(): void {}
 
   onMessage(message: Buffer): void {
-    this.#answer = message
-    this.#count++
+    this.#response = message
+    this.#messageCount++
   }
 
   onEnd(error: RpcError | undefined): void {
-    if (this.#isOver) return
-    const { copies, resolve, reject } = this.#asked
-    const failure = error ?? this.#shapeError()
-    if (failure === undefined) resolve(this.#answer as Buffer)
+    if (this.#isCanceled) return
+    const { attempts, resolve, reject } = this.#state
+    const failure = error ?? this.#messageCountError()
+    if (failure === undefined) resolve(this.#response as Buffer)
     else reject(failure)
-    if (copies === undefined) return
-    for (const other of copies) if (other !== this) other.#leave()
+    if (attempts === undefined) return
+    for (const other of attempts) if (other !== this) other.#cancel()
   }
 
-  #leave(): void {
-    this.#isOver = true
+  #cancel(): void {
+    this.#isCanceled = true
     this.#call.end(new RpcError(Status.canceled, 'another server has answered'))
   }
 
-  #shapeError(): RpcError | undefined {
-    if (this.#answer !== undefined && this.#count === 1) return undefined
-    const details = `the answer to a unary call holds ${this.#count} messages`
+  #messageCountError(): RpcError | undefined {
+    if (this.#response !== undefined && this.#messageCount === 1) return undefined
+    const details = `the answer to a unary call holds ${this.#messageCount} messages`
     return new RpcError(Status.internal, details)
   }
 

@@ -5,57 +5,57 @@
 // trailers; or headers alone, which are trailers, too. A stream that is neither in the table nor
 // still to come is closed: what the server sends for it was on its way, and is passed over.
 
-import { answerFault } from './field-section.js'
+import { validateResponseHeaders } from './field-section.js'
+import { FrameDispatcher, type Http2Endpoint, type Transport } from './frame-dispatcher.js'
 import {
-  type ConnectionFault,
   errorCode,
-  flood,
-  largest31,
-  protocolFault,
-  sizeFault,
+  floodError,
+  frameSizeError,
+  type Http2ConnectionError,
+  maxUint31,
+  protocolError,
 } from './frames.js'
 import type { HeaderBlock } from './header-blocks.js'
-import { Link, type LinkEnd, type Transport } from './link.js'
-import type { Outflow } from './outflow.js'
+import type { SendScheduler } from './send-scheduler.js'
 import { type PeerSettings, unlimited } from './settings.js'
-import type { Fields, Stream } from './stream.js'
-import { type StreamRules, StreamTable } from './stream-table.js'
+import type { HeaderFields, Stream } from './stream.js'
+import { type StreamPolicy, StreamTable } from './stream-table.js'
 
 /** As HTTP/2 counts: 32 bytes a field beside the text. node:http2 has the same limit. */
-const headerListBytesMax = 64 * 1024
+const maxHeaderListBytes = 64 * 1024
 
 /**
  * What may wait for a server that goes on to ask (pings, settings) and reads none of it. Requests
  * by themselves stop at a quarter of a megabyte.
  */
-const unreadBytesMax = 4 * 1024 * 1024
+const maxPendingBytes = 4 * 1024 * 1024
 
 export interface ClientConnectionOptions {
   readonly streamWindowBytes: number
   readonly connectionWindowBytes: number
   /** Our last: by default that of 31 bits. Ids are never used twice: a connection wears out. */
-  readonly lastIdMax?: number
+  readonly maxStreamId?: number
   /** The server's first SETTINGS: it speaks HTTP/2 for sure. */
   onReady(): void
   /** Another stream may be opened, after none could. */
-  onRoom(): void
+  onCapacity(): void
   /** No stream is opened any more; those that are open go on. */
   onDraining(): void
   /** The server ends all calls with this. */
-  onGoaway(code: number, debug: Buffer): void
-  onFault(fault: ConnectionFault): void
+  onGoaway(code: number, debugData: Buffer): void
+  onConnectionError(error: Http2ConnectionError): void
 }
 
-export class ClientConnection implements LinkEnd, StreamRules {
-  readonly holdsPaused = false
+export class ClientConnection implements Http2Endpoint, StreamPolicy {
+  readonly buffersWhilePaused = false
   readonly #options: ClientConnectionOptions
   readonly #transport: Transport
-  readonly #outflow: Outflow
-  readonly #link: Link
+  readonly #scheduler: SendScheduler
+  readonly #dispatcher: FrameDispatcher
   readonly #streams: StreamTable
   /** What the server takes. Until it has said so nothing is held back. */
-  #streamsMax = unlimited
-  #nextId = 1
+  #maxConcurrentStreams = unlimited
+  #nextStreamId = 1
   #phase: 'open' | 'draining' | 'over' = 'open'
   #isReady = false
   #wasFull = false
@@ -64,12 +64,16 @@ export class ClientConnection implements LinkEnd, StreamRules {
     this.#transport = transport
     this.#options = options
     this.#streams = new StreamTable(transport, this, options)
-    this.#outflow = this.#streams.outflow
-    const own = { streamsMax: unlimited, headerListBytesMax }
-    this.#link = new Link(this.#streams, this, { ...options, ...own, side: 'client' })
+    this.#scheduler = this.#streams.scheduler
+    const localSettings = { maxConcurrentStreams: unlimited, maxHeaderListBytes }
+    this.#dispatcher = new FrameDispatcher(this.#streams, this, {
+      ...options,
+      ...localSettings,
+      side: 'client',
+    })
   }
 
-  get isOver(): boolean {
+  get isClosed(): boolean {
     return this.#phase === 'over'
   }
 
@@ -78,55 +82,55 @@ export class ClientConnection implements LinkEnd, StreamRules {
   }
 
   /** False once the server or we want no more streams, for good. */
-  get takesStreams(): boolean {
+  get acceptsStreams(): boolean {
     return this.#phase === 'open'
   }
 
   /** Another stream may be opened now; if not, onRoom() will tell. */
-  get hasRoom(): boolean {
-    const isFull = this.streamCount >= this.#streamsMax || this.#outflow.isFull
-    const hasRoom = this.takesStreams && !isFull
-    if (!hasRoom) this.#wasFull = true
-    return hasRoom
+  get hasCapacity(): boolean {
+    const isFull = this.streamCount >= this.#maxConcurrentStreams || this.#scheduler.isFull
+    const hasCapacity = this.acceptsStreams && !isFull
+    if (!hasCapacity) this.#wasFull = true
+    return hasCapacity
   }
 
   /** Opens a stream; there has to be room. @throws TypeError for malformed headers */
-  open(headers: Fields): Stream {
-    const stream = this.#streams.open(this.#nextId)
+  open(headers: HeaderFields): Stream {
+    const stream = this.#streams.open(this.#nextStreamId)
     try {
-      stream.respond(headers)
+      stream.sendHeaders(headers)
     } catch (error) {
       this.#streams.drop(stream)
       throw error
     }
-    this.#nextId += 2
-    if (this.#nextId > (this.#options.lastIdMax ?? largest31)) this.drain()
+    this.#nextStreamId += 2
+    if (this.#nextStreamId > (this.#options.maxStreamId ?? maxUint31)) this.drain()
     return stream
   }
 
   /** The server has a quarter of a megabyte to read before we say more. */
   get isFull(): boolean {
-    return this.#outflow.isFull
+    return this.#scheduler.isFull
   }
 
   /** What the server sent. */
-  receive(piece: Buffer): void {
-    if (!this.isOver) this.#link.receive(piece)
+  receive(chunk: Buffer): void {
+    if (!this.isClosed) this.#dispatcher.receive(chunk)
   }
 
   /** All that was handed to the transport has left. */
-  drained(): void {
-    this.#outflow.proceed()
-    this.#tellRoom()
+  onTransportDrain(): void {
+    this.#scheduler.resume()
+    this.#notifyCapacity()
   }
 
-  closed(): void {
+  onTransportClose(): void {
     this.#phase = 'over'
     this.#streams.closeAll()
   }
 
   ping(): void {
-    this.#link.ping()
+    this.#dispatcher.ping()
   }
 
   /** Opens no more streams; hangs up when those that are open are over. */
@@ -134,42 +138,46 @@ export class ClientConnection implements LinkEnd, StreamRules {
     if (this.#phase !== 'open') return
     this.#phase = 'draining'
     this.#options.onDraining()
-    if (this.streamCount === 0) this.#hangUp()
+    if (this.streamCount === 0) this.#close()
   }
 
-  onBlock(block: HeaderBlock): void {
-    const { stream: id, section, isEnd } = block
+  onHeaderBlock(block: HeaderBlock): void {
+    const { streamId: id, section, endsStream } = block
     const stream = this.#streams.get(id)
     if (stream === undefined) {
-      if (!this.wasOpen(id)) throw protocolFault(`stream ${id} is idle`)
+      if (!this.wasOpen(id)) throw protocolError(`stream ${id} is idle`)
       return
     }
-    if (stream.hasHead) {
+    if (stream.hasReceivedHeaders) {
       this.#streams.onTrailers(stream, block)
       return
     }
     if (section.isTooLarge) {
-      this.#streams.giveUp(stream, errorCode.enhanceYourCalm)
+      this.#streams.resetForError(stream, errorCode.enhanceYourCalm)
       return
     }
-    const isInforming = section.headers[':status']?.startsWith('1') === true
-    if (block.isSelfDependent || answerFault(section) !== undefined || (isInforming && isEnd)) {
-      this.#streams.giveUp(stream, errorCode.protocol)
+    const isInformational = section.headers[':status']?.startsWith('1') === true
+    if (
+      block.isSelfDependent ||
+      validateResponseHeaders(section) !== undefined ||
+      (isInformational && endsStream)
+    ) {
+      this.#streams.resetForError(stream, errorCode.protocol)
       return
     }
-    if (!isInforming) this.#begin(stream, block)
+    if (!isInformational) this.#onResponseHeaders(stream, block)
   }
 
   /** A server has none to tell a client. */
-  onPriority(_id: number, _bytes: Buffer, from: number, end: number): void {
-    if (end - from !== 5) throw sizeFault('PRIORITY', end - from)
+  onPriority(_id: number, _bytes: Buffer, start: number, end: number): void {
+    if (end - start !== 5) throw frameSizeError('PRIORITY', end - start)
   }
 
-  onSettings({ streamsMax }: PeerSettings): void {
-    this.#checkUnread()
-    this.#streamsMax = streamsMax
+  onSettings({ maxConcurrentStreams }: PeerSettings): void {
+    this.#checkPendingBytes()
+    this.#maxConcurrentStreams = maxConcurrentStreams
     if (this.#isReady) {
-      this.#tellRoom()
+      this.#notifyCapacity()
       return
     }
     this.#isReady = true
@@ -177,76 +185,76 @@ export class ClientConnection implements LinkEnd, StreamRules {
   }
 
   onPing(): void {
-    this.#checkUnread()
+    this.#checkPendingBytes()
   }
 
-  onPong(): void {}
+  onPingAck(): void {}
 
   /** Streams behind the last that it names were never looked at. With an error it ends them all. */
-  onGoaway(lastId: number, code: number, debug: Buffer): void {
-    if (code !== errorCode.none) this.#options.onGoaway(code, debug)
+  onGoaway(lastStreamId: number, code: number, debugData: Buffer): void {
+    if (code !== errorCode.none) this.#options.onGoaway(code, debugData)
     // First, so that calls which come back do not come here again.
     const wasOpen = this.#phase === 'open'
     this.#phase = 'draining'
     if (wasOpen) this.#options.onDraining()
-    this.#streams.refuseBeyond(lastId)
-    if (this.isOver) return
-    if (code !== errorCode.none || this.streamCount === 0) this.#hangUp()
+    this.#streams.refuseAbove(lastStreamId)
+    if (this.isClosed) return
+    if (code !== errorCode.none || this.streamCount === 0) this.#close()
   }
 
-  onFault(fault: ConnectionFault): void {
-    this.#options.onFault(fault)
-    if (this.isOver) return
-    this.#link.goaway(0, fault.code)
-    this.#hangUp()
+  onConnectionError(error: Http2ConnectionError): void {
+    this.#options.onConnectionError(error)
+    if (this.isClosed) return
+    this.#dispatcher.goaway(0, error.code)
+    this.#close()
   }
 
-  #begin(stream: Stream, { section, isEnd }: HeaderBlock): void {
+  #onResponseHeaders(stream: Stream, { section, endsStream }: HeaderBlock): void {
     const { headers } = section
-    stream.begin(headers)
-    if (isEnd && !stream.expects(0, true)) {
-      this.#streams.giveUp(stream, errorCode.protocol)
+    stream.receiveHeaders(headers)
+    if (endsStream && !stream.checkContentLength(0, true)) {
+      this.#streams.resetForError(stream, errorCode.protocol)
       return
     }
-    stream.reader?.onHead?.(headers)
-    if (!isEnd) return
+    stream.reader?.onHeaders?.(headers)
+    if (!endsStream) return
     stream.reader?.onTrailers?.(headers)
-    this.#streams.remoteEnded(stream)
+    this.#streams.onRemoteEnd(stream)
   }
 
-  #checkUnread(): void {
-    if (this.#outflow.pendingBytes > unreadBytesMax) throw flood('pings and settings')
+  #checkPendingBytes(): void {
+    if (this.#scheduler.pendingBytes > maxPendingBytes) throw floodError('pings and settings')
   }
 
   wasOpen(id: number): boolean {
-    return id < this.#nextId
+    return id < this.#nextStreamId
   }
 
   onEmptyData(): void {}
 
-  onLateData(): void {}
+  onDataAfterClose(): void {}
 
-  onContent(): void {}
+  onDataDelivered(): void {}
 
-  onOwnReset(): void {}
+  onLocalReset(): void {}
 
   onPeerReset(): void {}
 
-  onClosed(): void {
-    if (this.#phase === 'draining' && this.streamCount === 0) this.#hangUp()
-    else this.#tellRoom()
+  onStreamClosed(): void {
+    if (this.#phase === 'draining' && this.streamCount === 0) this.#close()
+    else this.#notifyCapacity()
   }
 
-  #tellRoom(): void {
-    if (!this.#wasFull || !this.hasRoom) return
+  #notifyCapacity(): void {
+    if (!this.#wasFull || !this.hasCapacity) return
     this.#wasFull = false
-    this.#options.onRoom()
+    this.#options.onCapacity()
   }
 
   /** Without waiting for the server, which may never hang up or read what is left. */
-  #hangUp(): void {
+  #close(): void {
     this.#phase = 'over'
-    this.#outflow.flush()
+    this.#scheduler.flush()
     this.#transport.destroy()
     this.#streams.closeAll()
   }

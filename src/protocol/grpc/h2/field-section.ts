@@ -9,60 +9,60 @@ export type Headers = Readonly<Record<string, string>>
 export interface FieldSection {
   readonly headers: Headers
   /** The sum of the bits of the pseudo headers that are there. */
-  readonly pseudo: number
+  readonly pseudoMask: number
   /** Why neither headers nor trailers may be so; the first reason found. */
-  readonly fault: string | undefined
+  readonly violation: string | undefined
   /** Longer than the limit; then the headers are those before it. */
   readonly isTooLarge: boolean
 }
 
 /** Object.create(null) would make a dictionary, which is slower than an object with a shape. */
-const nothing: object = Object.create(null)
+const emptyPrototype: object = Object.create(null)
 
 export class FieldSectionBuilder implements FieldSection {
-  readonly headers: Record<string, string> = Object.create(nothing)
-  pseudo = 0
-  fault: string | undefined = undefined
+  readonly headers: Record<string, string> = Object.create(emptyPrototype)
+  pseudoMask = 0
+  violation: string | undefined = undefined
   isTooLarge = false
   /** Whether a value was put together from several fields. */
-  isJoined = false
-  #hasRegular = false
-  #bytesLeft: number
+  hasJoinedValues = false
+  #hasRegularField = false
+  #remainingBytes: number
 
   /** `bytesMax` counts fields as tables do. */
-  constructor(bytesMax: number) {
-    this.#bytesLeft = bytesMax
+  constructor(maxBytes: number) {
+    this.#remainingBytes = maxBytes
   }
 
   add(field: Field): void {
-    this.#bytesLeft -= field.size
+    this.#remainingBytes -= field.size
     // A block of a kilobyte can name a long field a thousand times: nothing is kept of that.
-    if (this.#bytesLeft < 0) this.isTooLarge = true
+    if (this.#remainingBytes < 0) this.isTooLarge = true
     if (this.isTooLarge) return
-    this.fault ??= field.fault ?? this.#orderFault(field)
-    this.pseudo |= field.pseudo
-    if (field.pseudo === 0) this.#hasRegular = true
+    this.violation ??= field.violation ?? this.#validateOrder(field)
+    this.pseudoMask |= field.pseudo
+    if (field.pseudo === 0) this.#hasRegularField = true
     const { name, value } = field
-    const earlier = this.headers[name]
-    if (earlier === undefined) this.headers[name] = value
-    else this.#join(name, earlier, value)
+    const previousValue = this.headers[name]
+    if (previousValue === undefined) this.headers[name] = value
+    else this.#join(name, previousValue, value)
   }
 
-  #orderFault({ name, pseudo }: Field): string | undefined {
+  #validateOrder({ name, pseudo }: Field): string | undefined {
     if (pseudo === 0) return undefined
-    if (this.#hasRegular) return `${name} after regular header fields`
-    return (this.pseudo & pseudo) === 0 ? undefined : `duplicate ${name}`
+    if (this.#hasRegularField) return `${name} after regular header fields`
+    return (this.pseudoMask & pseudo) === 0 ? undefined : `duplicate ${name}`
   }
 
-  #join(name: string, earlier: string, value: string): void {
-    if (name.startsWith(':') || single.has(name)) return
-    this.isJoined = true
-    this.headers[name] = `${earlier}${name === 'cookie' ? '; ' : ', '}${value}`
+  #join(name: string, previousValue: string, value: string): void {
+    if (name.startsWith(':') || singleValueNames.has(name)) return
+    this.hasJoinedValues = true
+    this.headers[name] = `${previousValue}${name === 'cookie' ? '; ' : ', '}${value}`
   }
 }
 
 /** Of these the first counts, as in node:http2; of others, all. */
-const single: ReadonlySet<string> = new Set([
+const singleValueNames: ReadonlySet<string> = new Set([
   'access-control-allow-credentials',
   'access-control-max-age',
   'access-control-request-method',
@@ -102,26 +102,34 @@ const single: ReadonlySet<string> = new Set([
 const { method, scheme, path, authority, status } = pseudoBit
 
 /** Why a request with these headers is malformed; undefined if it is not. */
-export function requestFault({ headers, pseudo, fault }: FieldSection): string | undefined {
-  if (fault !== undefined) return fault
-  if ((pseudo & status) !== 0) return ':status in a request'
-  if ((pseudo & method) === 0) return 'no :method'
+export function validateRequestHeaders({
+  headers,
+  pseudoMask,
+  violation,
+}: FieldSection): string | undefined {
+  if (violation !== undefined) return violation
+  if ((pseudoMask & status) !== 0) return ':status in a request'
+  if ((pseudoMask & method) === 0) return 'no :method'
   if (headers[':method'] === 'CONNECT') {
-    return (pseudo & ~method) === authority ? undefined : 'CONNECT is to an :authority alone'
+    return (pseudoMask & ~method) === authority ? undefined : 'CONNECT is to an :authority alone'
   }
-  if ((pseudo & scheme) === 0) return 'no :scheme'
-  if ((pseudo & path) === 0) return 'no :path'
+  if ((pseudoMask & scheme) === 0) return 'no :scheme'
+  if ((pseudoMask & path) === 0) return 'no :path'
   return headers[':path'] === '' ? 'an empty :path' : undefined
 }
 
 /** Why an answer with these headers is malformed. */
-export function answerFault({ headers, pseudo, fault }: FieldSection): string | undefined {
-  if (fault !== undefined) return fault
-  if (pseudo !== status) return ':status alone is of answers'
+export function validateResponseHeaders({
+  headers,
+  pseudoMask,
+  violation,
+}: FieldSection): string | undefined {
+  if (violation !== undefined) return violation
+  if (pseudoMask !== status) return ':status alone is of answers'
   return /^\d{3}$/.test(headers[':status'] ?? '') ? undefined : 'a :status that is no number'
 }
 
 /** Why a request or an answer with these trailers is malformed. */
-export function trailersFault({ pseudo, fault }: FieldSection): string | undefined {
-  return fault ?? (pseudo === 0 ? undefined : 'pseudo header fields in trailers')
+export function validateTrailers({ pseudoMask, violation }: FieldSection): string | undefined {
+  return violation ?? (pseudoMask === 0 ? undefined : 'pseudo header fields in trailers')
 }

@@ -10,9 +10,9 @@ export interface Field {
   /** For a pseudo header its bit, otherwise 0. */
   readonly pseudo: number
   /** Why nobody may send a field of this name, whatever its value. */
-  readonly nameFault: string | undefined
+  readonly nameViolation: string | undefined
   /** Why nobody may send this field. */
-  readonly fault: string | undefined
+  readonly violation: string | undefined
 }
 
 /** The last is of answers, the others are of requests. */
@@ -20,23 +20,23 @@ export const pseudoBit = { method: 1, scheme: 2, path: 4, authority: 8, status: 
 
 export const fieldOverheadBytes = 32
 
-export function fieldOf(name: string, value: string): Field {
-  const pseudo = pseudoBits.get(name) ?? 0
-  const nameFault = pseudo === 0 ? regularNameFault(name) : undefined
-  return withValue({ name, pseudo, nameFault }, value)
+export function newField(name: string, value: string): Field {
+  const pseudo = pseudoBitByName.get(name) ?? 0
+  const nameViolation = pseudo === 0 ? validateRegularName(name) : undefined
+  return withValue({ name, pseudo, nameViolation }, value)
 }
 
 /** A field of the same name. */
 export function withValue(
-  { name, pseudo, nameFault }: Pick<Field, 'name' | 'pseudo' | 'nameFault'>,
+  { name, pseudo, nameViolation }: Pick<Field, 'name' | 'pseudo' | 'nameViolation'>,
   value: string,
 ): Field {
-  const fault = nameFault ?? valueFault(name, value)
+  const violation = nameViolation ?? validateValue(name, value)
   const size = name.length + value.length + fieldOverheadBytes
-  return { name, value, size, pseudo, nameFault, fault }
+  return { name, value, size, pseudo, nameViolation, violation }
 }
 
-const pseudoBits: ReadonlyMap<string, number> = new Map([
+const pseudoBitByName: ReadonlyMap<string, number> = new Map([
   [':method', pseudoBit.method],
   [':scheme', pseudoBit.scheme],
   [':path', pseudoBit.path],
@@ -45,7 +45,7 @@ const pseudoBits: ReadonlyMap<string, number> = new Map([
 ])
 
 /** The rest of what HTTP/1.1 says about a connection; it has no place in HTTP/2. */
-const aboutConnections: ReadonlySet<string> = new Set([
+const connectionSpecificNames: ReadonlySet<string> = new Set([
   'connection',
   'keep-alive',
   'proxy-connection',
@@ -54,28 +54,28 @@ const aboutConnections: ReadonlySet<string> = new Set([
 ])
 
 /** A token of RFC 9110, without upper case. */
-const fieldName = /^[!#$%&'*+\-.^_`|~0-9a-z]+$/
+const fieldNamePattern = /^[!#$%&'*+\-.^_`|~0-9a-z]+$/
 
-function regularNameFault(name: string): string | undefined {
+function validateRegularName(name: string): string | undefined {
   // Quoted: a name that is no name may hold anything.
-  if (!fieldName.test(name)) return `invalid header field name ${JSON.stringify(name)}`
-  if (aboutConnections.has(name)) return `connection-specific header field ${name}`
+  if (!fieldNamePattern.test(name)) return `invalid header field name ${JSON.stringify(name)}`
+  if (connectionSpecificNames.has(name)) return `connection-specific header field ${name}`
   return undefined
 }
 
-function valueFault(name: string, value: string): string | undefined {
-  if (!isFieldValue(value)) return `invalid value of header field ${name}`
+function validateValue(name: string, value: string): string | undefined {
+  if (!isValidFieldValue(value)) return `invalid value of header field ${name}`
   if (name === 'te' && value.toLowerCase() !== 'trailers') return 'te is not trailers'
   return undefined
 }
 
 /** No control characters but tabs, and nothing that is more than a byte. */
-export function isFieldValue(value: string): boolean {
-  for (let at = 0; at < value.length; at++) {
-    const code = value.charCodeAt(at)
+export function isValidFieldValue(value: string): boolean {
+  for (let index = 0; index < value.length; index++) {
+    const code = value.charCodeAt(index)
     if ((code < 0x20 && code !== 0x09) || code === 0x7f || code > 0xff) return false
   }
   return true
 }
 
-export const isFieldName = (name: string): boolean => fieldName.test(name)
+export const isValidFieldName = (name: string): boolean => fieldNamePattern.test(name)

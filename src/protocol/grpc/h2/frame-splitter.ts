@@ -2,123 +2,138 @@
 // that arrives whole in one piece is handed on as a place in that piece, without a copy; of others
 // the parts are put together. A server may keep views of both. What a client gets is valid only
 // until onFrame() returns, as its socket reads into one buffer again and again.
-import { frameHeadBytes, framePayloadMax, protocolFault, sizeFault } from './frames.js'
+import { frameHeaderBytes, frameSizeError, maxFramePayloadBytes, protocolError } from './frames.js'
 
-export const preface = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n', 'latin1')
+export const connectionPreface = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n', 'latin1')
 
-export interface FrameHead {
+export interface FrameHeader {
   readonly type: number
   readonly flags: number
-  readonly stream: number
+  readonly streamId: number
 }
 
 /** The payload is `bytes` from `from` to `end`. False: no more frames are wanted. */
-type OnFrame = (head: FrameHead, bytes: Buffer, from: number, end: number) => boolean
+type OnFrame = (header: FrameHeader, bytes: Buffer, start: number, end: number) => boolean
 
 interface FrameSplitterOptions {
   /** The preface comes first. */
-  readonly isGreeted: boolean
+  readonly expectsPreface: boolean
   readonly onFrame: OnFrame
   /** Nobody keeps views of payloads. */
-  readonly isLending?: boolean
+  readonly reusesBuffer?: boolean
 }
 
 export class FrameSplitter {
   readonly #onFrame: OnFrame
   /** Of the preface. */
-  #greeted: number
-  readonly #head = Buffer.allocUnsafe(frameHeadBytes)
-  #headFill = 0
+  #prefaceBytesRead: number
+  readonly #header = Buffer.allocUnsafe(frameHeaderBytes)
+  #headerFilledBytes = 0
   /** The payload being put together. */
   #payload: Buffer | undefined
-  #payloadFill = 0
-  readonly #isLending: boolean
+  #payloadFilledBytes = 0
+  readonly #reusesBuffer: boolean
   /** Where a lending one puts all of them together. */
-  #room: Buffer | undefined
+  #sharedPayload: Buffer | undefined
 
-  constructor({ isGreeted, onFrame, isLending = false }: FrameSplitterOptions) {
+  constructor({ expectsPreface, onFrame, reusesBuffer = false }: FrameSplitterOptions) {
     this.#onFrame = onFrame
-    this.#isLending = isLending
-    this.#greeted = isGreeted ? 0 : preface.length
+    this.#reusesBuffer = reusesBuffer
+    this.#prefaceBytesRead = expectsPreface ? 0 : connectionPreface.length
   }
 
-  push(piece: Buffer): void {
-    let at = this.#greeted < preface.length ? this.#greet(piece) : 0
-    while (at < piece.length) {
+  push(chunk: Buffer): void {
+    let offset = this.#prefaceBytesRead < connectionPreface.length ? this.#readPreface(chunk) : 0
+    while (offset < chunk.length) {
       if (this.#payload !== undefined) {
-        at += this.#fill(this.#payload, piece, at)
-        if (this.#payloadFill < this.#payload.length) return
+        offset += this.#fillPayload(this.#payload, chunk, offset)
+        if (this.#payloadFilledBytes < this.#payload.length) return
         const payload = this.#payload
         this.#payload = undefined
-        this.#headFill = 0
-        if (!this.#onFrame(headAt(this.#head, 0), payload, 0, payload.length)) return
+        this.#headerFilledBytes = 0
+        if (!this.#onFrame(readFrameHeader(this.#header, 0), payload, 0, payload.length)) return
         continue
       }
-      if (this.#headFill === 0 && piece.length - at >= frameHeadBytes) {
-        const from = at + frameHeadBytes
-        const end = from + lengthAt(piece, at)
-        if (end <= piece.length) {
-          if (!this.#onFrame(headAt(piece, at), piece, from, end)) return
-          at = end
+      if (this.#headerFilledBytes === 0 && chunk.length - offset >= frameHeaderBytes) {
+        const start = offset + frameHeaderBytes
+        const end = start + readPayloadLength(chunk, offset)
+        if (end <= chunk.length) {
+          if (!this.#onFrame(readFrameHeader(chunk, offset), chunk, start, end)) return
+          offset = end
           continue
         }
       }
-      at += this.#fillHead(piece, at)
-      if (this.#headFill < frameHeadBytes) return
-      const length = lengthAt(this.#head, 0)
+      offset += this.#fillHeader(chunk, offset)
+      if (this.#headerFilledBytes < frameHeaderBytes) return
+      const length = readPayloadLength(this.#header, 0)
       if (length === 0) {
-        this.#headFill = 0
-        if (!this.#onFrame(headAt(this.#head, 0), this.#head, 0, 0)) return
+        this.#headerFilledBytes = 0
+        if (!this.#onFrame(readFrameHeader(this.#header, 0), this.#header, 0, 0)) return
       } else {
-        this.#payload = this.#isLending ? this.#roomFor(length) : Buffer.allocUnsafe(length)
-        this.#payloadFill = 0
+        this.#payload = this.#reusesBuffer
+          ? this.#sharedPayloadView(length)
+          : Buffer.allocUnsafe(length)
+        this.#payloadFilledBytes = 0
       }
     }
   }
 
-  #greet(piece: Buffer): number {
-    const end = Math.min(piece.length, preface.length - this.#greeted)
-    if (preface.compare(piece, 0, end, this.#greeted, this.#greeted + end) !== 0) {
-      throw protocolFault('no preface of HTTP/2')
+  #readPreface(chunk: Buffer): number {
+    const end = Math.min(chunk.length, connectionPreface.length - this.#prefaceBytesRead)
+    if (
+      connectionPreface.compare(
+        chunk,
+        0,
+        end,
+        this.#prefaceBytesRead,
+        this.#prefaceBytesRead + end,
+      ) !== 0
+    ) {
+      throw protocolError('no preface of HTTP/2')
     }
-    this.#greeted += end
+    this.#prefaceBytesRead += end
     return end
   }
 
-  #roomFor(length: number): Buffer {
-    this.#room ??= Buffer.allocUnsafeSlow(framePayloadMax)
-    return this.#room.subarray(0, length)
+  #sharedPayloadView(length: number): Buffer {
+    this.#sharedPayload ??= Buffer.allocUnsafeSlow(maxFramePayloadBytes)
+    return this.#sharedPayload.subarray(0, length)
   }
 
-  #fillHead(piece: Buffer, at: number): number {
-    const taken = piece.copy(this.#head, this.#headFill, at, at + frameHeadBytes - this.#headFill)
-    this.#headFill += taken
-    return taken
+  #fillHeader(chunk: Buffer, offset: number): number {
+    const copiedBytes = chunk.copy(
+      this.#header,
+      this.#headerFilledBytes,
+      offset,
+      offset + frameHeaderBytes - this.#headerFilledBytes,
+    )
+    this.#headerFilledBytes += copiedBytes
+    return copiedBytes
   }
 
-  #fill(payload: Buffer, piece: Buffer, at: number): number {
-    const taken = piece.copy(payload, this.#payloadFill, at)
-    this.#payloadFill += taken
-    return taken
+  #fillPayload(payload: Buffer, chunk: Buffer, offset: number): number {
+    const copiedBytes = chunk.copy(payload, this.#payloadFilledBytes, offset)
+    this.#payloadFilledBytes += copiedBytes
+    return copiedBytes
   }
 }
 
-function lengthAt(bytes: Buffer, at: number): number {
-  const length = uint32At(bytes, at) >>> 8
-  if (length > framePayloadMax) throw sizeFault('a frame', length)
+function readPayloadLength(bytes: Buffer, offset: number): number {
+  const length = readUint32(bytes, offset) >>> 8
+  if (length > maxFramePayloadBytes) throw frameSizeError('a frame', length)
   return length
 }
 
-const headAt = (bytes: Buffer, at: number): FrameHead => ({
-  type: bytes[at + 3] as number,
-  flags: bytes[at + 4] as number,
-  stream: uint32At(bytes, at + 5) & 0x7fff_ffff,
+const readFrameHeader = (bytes: Buffer, offset: number): FrameHeader => ({
+  type: bytes[offset + 3] as number,
+  flags: bytes[offset + 4] as number,
+  streamId: readUint32(bytes, offset + 5) & 0x7fff_ffff,
 })
 
 /** As readUInt32BE(), whose first call takes longer than all that a short command reads. */
-export const uint32At = (bytes: Buffer, at: number): number =>
-  (((bytes[at] as number) << 24) |
-    ((bytes[at + 1] as number) << 16) |
-    ((bytes[at + 2] as number) << 8) |
-    (bytes[at + 3] as number)) >>>
+export const readUint32 = (bytes: Buffer, offset: number): number =>
+  (((bytes[offset] as number) << 24) |
+    ((bytes[offset + 1] as number) << 16) |
+    ((bytes[offset + 2] as number) << 8) |
+    (bytes[offset + 3] as number)) >>>
   0

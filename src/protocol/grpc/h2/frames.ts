@@ -6,10 +6,10 @@
 // The length is that of the payload; the bit R is ignored. Below are the faults that no connection
 // survives (§5.4.1), as several kinds of frames share them.
 
-export const frameHeadBytes = 9
+export const frameHeaderBytes = 9
 
 /** Payloads that each end takes without having said so. We never say that we take more. */
-export const framePayloadMax = 16_384
+export const maxFramePayloadBytes = 16_384
 
 export const frameType = {
   data: 0,
@@ -49,13 +49,13 @@ export const errorCode = {
 export type ErrorCode = (typeof errorCode)[keyof typeof errorCode]
 
 /** A window may grow to this, and an id of a stream as well. */
-export const largest31 = 2 ** 31 - 1
+export const maxUint31 = 2 ** 31 - 1
 
 /** The window of a stream and of a connection before anybody said otherwise. */
 export const defaultWindowBytes = 65_535
 
 /** The peer broke a rule in a way that ends the connection. */
-export class ConnectionFault extends Error {
+export class Http2ConnectionError extends Error {
   readonly code: ErrorCode
 
   constructor(code: ErrorCode, message: string) {
@@ -64,22 +64,23 @@ export class ConnectionFault extends Error {
   }
 }
 
-export const protocolFault = (message: string) => new ConnectionFault(errorCode.protocol, message)
+export const protocolError = (message: string) =>
+  new Http2ConnectionError(errorCode.protocol, message)
 
-export const sizeFault = (what: string, bytes: number) =>
-  new ConnectionFault(errorCode.frameSize, `${what} of ${bytes} bytes`)
+export const frameSizeError = (what: string, bytes: number) =>
+  new Http2ConnectionError(errorCode.frameSize, `${what} of ${bytes} bytes`)
 
-export const windowFault = (whose: string) =>
-  new ConnectionFault(errorCode.flowControl, `the window of ${whose}`)
+export const flowControlError = (whose: string) =>
+  new Http2ConnectionError(errorCode.flowControl, `the window of ${whose}`)
 
-export const flood = (what: string) =>
-  new ConnectionFault(errorCode.enhanceYourCalm, `a flood of ${what}`)
+export const floodError = (what: string) =>
+  new Http2ConnectionError(errorCode.enhanceYourCalm, `a flood of ${what}`)
 
 /** Where the content of a frame is that may be padded: DATA or HEADERS (§6.1). */
 export function withoutPadding(flags: number, bytes: Buffer, from: number, end: number) {
   if ((flags & flag.padded) === 0) return { from, end }
-  if (from === end) throw sizeFault('a padded frame', 0)
-  const last = end - (bytes[from] as number)
-  if (last <= from) throw protocolFault('more padding than frame')
-  return { from: from + 1, end: last }
+  if (from === end) throw frameSizeError('a padded frame', 0)
+  const contentEnd = end - (bytes[from] as number)
+  if (contentEnd <= from) throw protocolError('more padding than frame')
+  return { from: from + 1, end: contentEnd }
 }

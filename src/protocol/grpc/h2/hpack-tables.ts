@@ -3,107 +3,115 @@
 //
 //     1 ... 61 | 62    ...    61 + count
 //     static   | newest ... oldest, which goes first
-import { type Field, fieldOf, fieldOverheadBytes } from './field.js'
+import { type Field, fieldOverheadBytes, newField } from './field.js'
 import { HpackError } from './huffman.js'
 
-type Pair = readonly [name: string, value: string]
+type TableEntry = readonly [name: string, value: string]
 
 /**
  * Names and values by number, in the order of RFC 7541 appendix A; nothing has the number 0. Made
  * with little code, because every short command waits for it.
  */
-export const staticPairs: readonly (Pair | undefined)[] = [
+export const staticTable: readonly (TableEntry | undefined)[] = [
   undefined,
-  ...pairs(':authority', ''),
-  ...pairs(':method', 'GET', 'POST'),
-  ...pairs(':path', '/', '/index.html'),
-  ...pairs(':scheme', 'http', 'https'),
-  ...pairs(':status', '200', '204', '206', '304', '400', '404', '500'),
-  ...pairs('accept-charset', ''),
-  ...pairs('accept-encoding', 'gzip, deflate'),
-  ...withoutValue('accept-language accept-ranges accept access-control-allow-origin age allow'),
-  ...withoutValue('authorization cache-control content-disposition content-encoding'),
-  ...withoutValue('content-language content-length content-location content-range content-type'),
-  ...withoutValue('cookie date etag expect expires from host if-match if-modified-since'),
-  ...withoutValue('if-none-match if-range if-unmodified-since last-modified link location'),
-  ...withoutValue('max-forwards proxy-authenticate proxy-authorization range referer refresh'),
-  ...withoutValue('retry-after server set-cookie strict-transport-security transfer-encoding'),
-  ...withoutValue('user-agent vary via www-authenticate'),
+  ...entriesForName(':authority', ''),
+  ...entriesForName(':method', 'GET', 'POST'),
+  ...entriesForName(':path', '/', '/index.html'),
+  ...entriesForName(':scheme', 'http', 'https'),
+  ...entriesForName(':status', '200', '204', '206', '304', '400', '404', '500'),
+  ...entriesForName('accept-charset', ''),
+  ...entriesForName('accept-encoding', 'gzip, deflate'),
+  ...entriesWithoutValue(
+    'accept-language accept-ranges accept access-control-allow-origin age allow',
+  ),
+  ...entriesWithoutValue('authorization cache-control content-disposition content-encoding'),
+  ...entriesWithoutValue(
+    'content-language content-length content-location content-range content-type',
+  ),
+  ...entriesWithoutValue('cookie date etag expect expires from host if-match if-modified-since'),
+  ...entriesWithoutValue('if-none-match if-range if-unmodified-since last-modified link location'),
+  ...entriesWithoutValue(
+    'max-forwards proxy-authenticate proxy-authorization range referer refresh',
+  ),
+  ...entriesWithoutValue(
+    'retry-after server set-cookie strict-transport-security transfer-encoding',
+  ),
+  ...entriesWithoutValue('user-agent vary via www-authenticate'),
 ]
 
-function pairs(name: string, ...values: readonly string[]): Pair[] {
-  const all: Pair[] = []
-  for (const value of values) all.push([name, value])
-  return all
+function entriesForName(name: string, ...values: readonly string[]): TableEntry[] {
+  const entries: TableEntry[] = []
+  for (const value of values) entries.push([name, value])
+  return entries
 }
 
-function withoutValue(names: string): Pair[] {
-  const all: Pair[] = []
-  for (const name of names.split(' ')) all.push([name, ''])
-  return all
+function entriesWithoutValue(names: string): TableEntry[] {
+  const entries: TableEntry[] = []
+  for (const name of names.split(' ')) entries.push([name, ''])
+  return entries
 }
 
-export const dynamicStart = staticPairs.length
+export const firstDynamicIndex = staticTable.length
 
 /** By number. Judged when they are first asked for: of most nobody ever does. */
 const staticFields: (Field | undefined)[] = []
 
 function staticField(index: number): Field | undefined {
-  const known = staticFields[index]
-  if (known !== undefined) return known
-  const pair = staticPairs[index]
-  if (pair === undefined) return undefined
-  const field = fieldOf(...pair)
+  const cached = staticFields[index]
+  if (cached !== undefined) return cached
+  const entry = staticTable[index]
+  if (entry === undefined) return undefined
+  const field = newField(...entry)
   staticFields[index] = field
   return field
 }
 
 export class DynamicTable {
   /** A ring. The place of the nth field that went in is the remainder of n. */
-  readonly #places: (Field | undefined)[] = []
-  readonly #placesMax: number
+  readonly #slots: (Field | undefined)[] = []
+  readonly #capacity: number
   /** How many went in so far, and how many of them have gone again. */
-  #added = 0
-  #gone = 0
-  bytes = 0
-  #bytesMax: number
+  #insertedCount = 0
+  #evictedCount = 0
+  sizeBytes = 0
+  #maxBytes: number
 
   /** `bytesMax` is also the most that resize() may ask for. */
-  constructor(bytesMax: number) {
-    this.#bytesMax = bytesMax
-    this.#placesMax = Math.floor(bytesMax / fieldOverheadBytes)
+  constructor(maxBytes: number) {
+    this.#maxBytes = maxBytes
+    this.#capacity = Math.floor(maxBytes / fieldOverheadBytes)
   }
 
   /** The field with that number, in whichever table. */
   at(index: number): Field {
-    const nth = this.#added - 1 - (index - dynamicStart)
-    const field = index < dynamicStart ? staticField(index) : this.#nth(nth)
+    const position = this.#insertedCount - 1 - (index - firstDynamicIndex)
+    const field = index < firstDynamicIndex ? staticField(index) : this.#fieldAtPosition(position)
     if (field === undefined) throw new HpackError(`index ${index} is in no table`)
     return field
   }
 
   /** What is larger than the table empties it, and that is no error (§4.4). */
   add(field: Field): void {
-    this.#evict(Math.max(0, this.#bytesMax - field.size))
-    if (field.size > this.#bytesMax) return
-    this.#places[this.#added++ % this.#placesMax] = field
-    this.bytes += field.size
+    this.#evict(Math.max(0, this.#maxBytes - field.size))
+    if (field.size > this.#maxBytes) return
+    this.#slots[this.#insertedCount++ % this.#capacity] = field
+    this.sizeBytes += field.size
   }
 
-  resize(bytesMax: number): void {
-    this.#bytesMax = bytesMax
-    this.#evict(bytesMax)
+  resize(maxBytes: number): void {
+    this.#maxBytes = maxBytes
+    this.#evict(maxBytes)
   }
 
-  #nth(nth: number): Field | undefined {
-    return nth < this.#gone ? undefined : this.#places[nth % this.#placesMax]
+  #fieldAtPosition(position: number): Field | undefined {
+    return position < this.#evictedCount ? undefined : this.#slots[position % this.#capacity]
   }
 
-  #evict(bytesMax: number): void {
-    while (this.bytes > bytesMax) {
-      const place = this.#gone++ % this.#placesMax
-      this.bytes -= (this.#places[place] as Field).size
-      this.#places[place] = undefined
+  #evict(maxBytes: number): void {
+    while (this.sizeBytes > maxBytes) {
+      const slot = this.#evictedCount++ % this.#capacity
+      this.sizeBytes -= (this.#slots[slot] as Field).size
+      this.#slots[slot] = undefined
     }
   }
 }

@@ -9,7 +9,7 @@
 // step ends one symbol at most.
 
 /** Bits of the codes of the bytes 0 to 255, sixteen a line. */
-const codeBits: readonly number[] = [
+const codeLengths: readonly number[] = [
   [13, 23, 28, 28, 28, 28, 28, 28, 28, 24, 30, 28, 28, 30, 28, 28],
   [28, 28, 28, 28, 28, 28, 30, 28, 28, 28, 28, 28, 28, 28, 28, 28],
   [6, 10, 10, 12, 13, 6, 8, 11, 10, 10, 8, 11, 8, 6, 6, 6],
@@ -28,8 +28,8 @@ const codeBits: readonly number[] = [
   [26, 27, 26, 26, 27, 27, 27, 27, 27, 28, 27, 27, 27, 27, 27, 26],
 ].flat()
 
-const codeBitsMin = 5
-const codeBitsMax = 30
+const minCodeLength = 5
+const maxCodeLength = 30
 
 /** The code of thirty ones is no byte, but the end of a string that is never sent whole. */
 const endOfString = 256
@@ -39,7 +39,7 @@ const endOfString = 256
  * up from the left, so its leaves stand on the left and its inner nodes on the right of them, and
  * nobody has to draw the tree: a few numbers a level, which take no time at the start, say it all.
  */
-interface Level {
+interface TreeLevel {
   /** The codes from here on, up to `firstInner`, are symbols. */
   readonly firstLeaf: number
   /** The codes from here on lead further down. */
@@ -50,24 +50,24 @@ interface Level {
   readonly firstState: number
 }
 
-interface Code {
-  readonly levels: readonly Level[]
+interface CodeTree {
+  readonly levels: readonly TreeLevel[]
   /** In the order of their codes. */
   readonly symbols: readonly number[]
 }
 
-function newCode(): Code {
-  const byBits: number[][] = Array.from({ length: codeBitsMax + 1 }, () => [])
-  for (let symbol = 0; symbol < codeBits.length; symbol++) {
-    byBits[codeBits[symbol] as number]?.push(symbol)
+function buildCodeTree(): CodeTree {
+  const symbolsByLength: number[][] = Array.from({ length: maxCodeLength + 1 }, () => [])
+  for (let symbol = 0; symbol < codeLengths.length; symbol++) {
+    symbolsByLength[codeLengths[symbol] as number]?.push(symbol)
   }
-  byBits[codeBitsMax]?.push(endOfString)
-  const levels: Level[] = []
+  symbolsByLength[maxCodeLength]?.push(endOfString)
+  const levels: TreeLevel[] = []
   const symbols: number[] = []
   let firstLeaf = 0
   let firstState = 0
-  for (let bits = 0; bits <= codeBitsMax; bits++) {
-    const leaves = byBits[bits] as number[]
+  for (let bits = 0; bits <= maxCodeLength; bits++) {
+    const leaves = symbolsByLength[bits] as number[]
     const firstInner = firstLeaf + leaves.length
     levels.push({ firstLeaf, firstInner, firstSymbol: symbols.length, firstState })
     symbols.push(...leaves)
@@ -79,97 +79,97 @@ function newCode(): Code {
 
 // A step: the next state in the upper bits, then whether a symbol has ended, then the symbol.
 const stateShift = 9
-const hasSymbol = 0x100
+const symbolFlag = 0x100
 
 /** In place of a step: the code of the end of a string, which must not come. */
-const forbidden = 0xffff_ffff
+const invalidTransition = 0xffff_ffff
 
-interface Machine extends Code {
+interface StateMachine extends CodeTree {
   /**
    * By state times 16 plus the next four bits. 0: not worked out yet, as most never are; whoever
    * comes back to the root has a symbol.
    */
-  readonly steps: Uint32Array
+  readonly transitions: Uint32Array
   /** By state: whether a string may end there, after less than a byte of ones. */
   readonly mayEnd: Uint8Array
 }
 
 /** A tree with so many leaves has one inner node less. */
-const stateCount = codeBits.length
+const stateCount = codeLengths.length
 
-function newMachine(): Machine {
-  const code = newCode()
+function buildStateMachine(): StateMachine {
+  const tree = buildCodeTree()
   const mayEnd = new Uint8Array(stateCount)
   // Of ones alone is the last inner node of a level.
-  for (const { firstState } of code.levels.slice(1, 9)) mayEnd[firstState - 1] = 1
-  return { ...code, steps: new Uint32Array(stateCount * 16), mayEnd }
+  for (const { firstState } of tree.levels.slice(1, 9)) mayEnd[firstState - 1] = 1
+  return { ...tree, transitions: new Uint32Array(stateCount * 16), mayEnd }
 }
 
-function workedOut(machine: Machine, place: number): number {
-  const step = stepOf(machine, place >>> 4, place & 15)
-  if (step === forbidden) throw new HpackError('the code for the end of a string')
-  machine.steps[place] = step
-  return step
+function cacheTransition(machine: StateMachine, index: number): number {
+  const transition = computeTransition(machine, index >>> 4, index & 15)
+  if (transition === invalidTransition) throw new HpackError('the code for the end of a string')
+  machine.transitions[index] = transition
+  return transition
 }
 
-function stepOf({ levels, symbols }: Code, state: number, next: number): number {
+function computeTransition({ levels, symbols }: CodeTree, state: number, nibble: number): number {
   let bits = levels.findLastIndex(({ firstState }) => firstState <= state)
-  let code = state + shiftOf(levels[bits] as Level)
+  let code = state + codeOffset(levels[bits] as TreeLevel)
   let symbol = 0
   for (let bit = 3; bit >= 0; bit--) {
     bits++
-    code = 2 * code + ((next >>> bit) & 1)
-    const { firstInner, firstLeaf, firstSymbol } = levels[bits] as Level
+    code = 2 * code + ((nibble >>> bit) & 1)
+    const { firstInner, firstLeaf, firstSymbol } = levels[bits] as TreeLevel
     if (code >= firstInner) continue
-    const found = symbols[firstSymbol + code - firstLeaf] as number
-    if (found === endOfString) return forbidden
-    symbol = hasSymbol | found
+    const leafSymbol = symbols[firstSymbol + code - firstLeaf] as number
+    if (leafSymbol === endOfString) return invalidTransition
+    symbol = symbolFlag | leafSymbol
     bits = 0
     code = 0
   }
-  return ((code - shiftOf(levels[bits] as Level)) << stateShift) | symbol
+  return ((code - codeOffset(levels[bits] as TreeLevel)) << stateShift) | symbol
 }
 
 /** From the number of a state to the bits that lead there. */
-const shiftOf = ({ firstInner, firstState }: Level): number => firstInner - firstState
+const codeOffset = ({ firstInner, firstState }: TreeLevel): number => firstInner - firstState
 
-let machine: Machine | undefined
+let machine: StateMachine | undefined
 
 /** What every gRPC server says in this code: a short command need not make the machine. */
-const usual: ReadonlyMap<string, string> = new Map([
+const commonStrings: ReadonlyMap<string, string> = new Map([
   ['\x1d\x75\xd0\x62\x0d\x26\x3d\x4c\x4d\x65\x64', 'application/grpc'],
   ['\x9a\xca\xc8\xb2\x12\x34\xda\x8f', 'grpc-status'],
   ['\x9a\xca\xc8\xb5\x25\x42\x07\x31\x7f', 'grpc-message'],
 ])
-const usualBytesMax = 11
+const maxCommonStringBytes = 11
 
 /** Fits most strings. Nothing in it outlives a call. */
 const scratch = Buffer.allocUnsafeSlow(1024)
 
 /** The string, a character a byte. Throws HpackError for an end that is no padding. */
-export function huffmanDecoded(bytes: Buffer, from: number, end: number): string {
-  if (end - from <= usualBytesMax) {
-    const text = usual.get(bytes.toString('latin1', from, end))
+export function decodeHuffman(bytes: Buffer, start: number, end: number): string {
+  if (end - start <= maxCommonStringBytes) {
+    const text = commonStrings.get(bytes.toString('latin1', start, end))
     if (text !== undefined) return text
   }
-  machine ??= newMachine()
-  const { steps, mayEnd } = machine
-  const sizeMax = Math.ceil(((end - from) * 8) / codeBitsMin)
-  const out = sizeMax <= scratch.length ? scratch : Buffer.allocUnsafe(sizeMax)
-  let fill = 0
+  machine ??= buildStateMachine()
+  const { transitions, mayEnd } = machine
+  const maxSize = Math.ceil(((end - start) * 8) / minCodeLength)
+  const out = maxSize <= scratch.length ? scratch : Buffer.allocUnsafe(maxSize)
+  let length = 0
   let state = 0
-  for (let at = from; at < end; at++) {
-    const byte = bytes[at] as number
-    const first = state * 16 + (byte >>> 4)
-    const upper = steps[first] || workedOut(machine, first)
-    if ((upper & hasSymbol) !== 0) out[fill++] = upper
-    const second = (upper >>> stateShift) * 16 + (byte & 15)
-    const lower = steps[second] || workedOut(machine, second)
-    if ((lower & hasSymbol) !== 0) out[fill++] = lower
-    state = lower >>> stateShift
+  for (let offset = start; offset < end; offset++) {
+    const byte = bytes[offset] as number
+    const highIndex = state * 16 + (byte >>> 4)
+    const highTransition = transitions[highIndex] || cacheTransition(machine, highIndex)
+    if ((highTransition & symbolFlag) !== 0) out[length++] = highTransition
+    const lowIndex = (highTransition >>> stateShift) * 16 + (byte & 15)
+    const lowTransition = transitions[lowIndex] || cacheTransition(machine, lowIndex)
+    if ((lowTransition & symbolFlag) !== 0) out[length++] = lowTransition
+    state = lowTransition >>> stateShift
   }
   if (mayEnd[state] === 0) throw new HpackError('a string that ends within a code')
-  return out.toString('latin1', 0, fill)
+  return out.toString('latin1', 0, length)
 }
 
 /**

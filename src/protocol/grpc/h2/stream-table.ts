@@ -3,44 +3,44 @@
 // ConnectionFault. What the two ends do differently are rules: server-connection.ts has those of
 // the end that takes streams, client-connection.ts those of the end that opens them.
 
-import { Rising } from '../rising.js'
-import { trailersFault } from './field-section.js'
-import type { FrameHead } from './frame-splitter.js'
+import { SortedIdMap } from '../sorted-id-map.js'
+import { validateTrailers } from './field-section.js'
+import type { FrameHeader } from './frame-splitter.js'
 import {
   defaultWindowBytes,
   type ErrorCode,
   errorCode,
   flag,
+  flowControlError,
+  frameSizeError,
   frameType,
-  largest31,
-  protocolFault,
-  sizeFault,
-  windowFault,
+  maxUint31,
+  protocolError,
   withoutPadding,
 } from './frames.js'
 import type { HeaderBlock } from './header-blocks.js'
-import { Outflow, type Sink } from './outflow.js'
-import { type Carrier, type Fields, ReceiveWindow, Stream } from './stream.js'
+import { type FrameSink, SendScheduler } from './send-scheduler.js'
+import { type HeaderFields, ReceiveWindow, Stream, type StreamHost } from './stream.js'
 
-export interface StreamRules {
+export interface StreamPolicy {
   /**
    * What comes for a paused stream is held here, and counts against the connection's window: it
    * bounds all requests of a client together. Answers do not: whoever leaves one unread is not to
    * hold up the others.
    */
-  readonly holdsPaused: boolean
+  readonly buffersWhilePaused: boolean
   /** Whether a stream that is not open may be named: it was open, or the peer may think so. */
   wasOpen(id: number): boolean
   onEmptyData(): void
   /** Data for a stream that was open. */
-  onLateData(id: number): void
+  onDataAfterClose(id: number): void
   /** Content was handed on, and more may come. */
-  onContent(stream: Stream): void
-  onOwnReset(id: number): void
+  onDataDelivered(stream: Stream): void
+  onLocalReset(id: number): void
   /** The peer reset one, or broke a rule so that we did. */
   onPeerReset(): void
   /** One is no longer open. */
-  onClosed(): void
+  onStreamClosed(): void
 }
 
 interface StreamTableOptions {
@@ -48,20 +48,23 @@ interface StreamTableOptions {
   readonly connectionWindowBytes: number
 }
 
-export class StreamTable implements Carrier {
-  readonly outflow: Outflow
-  readonly #rules: StreamRules
-  readonly #streams = new Rising<Stream>()
+export class StreamTable implements StreamHost {
+  readonly scheduler: SendScheduler
+  readonly #policy: StreamPolicy
+  readonly #streams = new SortedIdMap<Stream>()
   /** Of all streams together. */
   readonly #receiveWindow: ReceiveWindow
   readonly #streamWindowBytes: number
   /** What the peer takes of a new stream. */
-  #sendWindowBytes = defaultWindowBytes
+  #initialSendWindowBytes = defaultWindowBytes
 
-  constructor(sink: Sink, rules: StreamRules, options: StreamTableOptions) {
-    this.#rules = rules
+  constructor(sink: FrameSink, policy: StreamPolicy, options: StreamTableOptions) {
+    this.#policy = policy
     this.#streamWindowBytes = options.streamWindowBytes
-    this.outflow = new Outflow({ sink, onEnded: (stream) => this.#onSideEnded(stream) })
+    this.scheduler = new SendScheduler({
+      sink,
+      onEnded: (stream) => this.#closeIfBothEnded(stream),
+    })
     this.#receiveWindow = new ReceiveWindow(options.connectionWindowBytes)
   }
 
@@ -75,9 +78,9 @@ export class StreamTable implements Carrier {
 
   open(id: number): Stream {
     const stream = new Stream(this, id, {
-      send: this.#sendWindowBytes,
-      receive: this.#streamWindowBytes,
-      holdsPaused: this.#rules.holdsPaused,
+      sendWindowBytes: this.#initialSendWindowBytes,
+      receiveWindowBytes: this.#streamWindowBytes,
+      buffersWhilePaused: this.#policy.buffersWhilePaused,
     })
     this.#streams.add(id, stream)
     return stream
@@ -85,54 +88,54 @@ export class StreamTable implements Carrier {
 
   /** Nothing of it was sent. */
   drop(stream: Stream): void {
-    this.#streams.take(stream.id)
+    this.#streams.remove(stream.id)
   }
 
   /** The peer's SETTINGS, for streams that are open as well. */
   resizeSendWindows(bytes: number): void {
     // It may well make their windows negative (RFC 9113 §6.9.2).
-    const more = bytes - this.#sendWindowBytes
-    this.#sendWindowBytes = bytes
-    if (more === 0) return
-    for (const stream of this.#streams.list()) {
-      stream.sendWindow += more
-      if (stream.sendWindow > largest31) throw windowFault('a stream')
-      if (more > 0) this.outflow.send(stream)
+    const delta = bytes - this.#initialSendWindowBytes
+    this.#initialSendWindowBytes = bytes
+    if (delta === 0) return
+    for (const stream of this.#streams.values()) {
+      stream.sendWindow += delta
+      if (stream.sendWindow > maxUint31) throw flowControlError('a stream')
+      if (delta > 0) this.scheduler.send(stream)
     }
   }
 
   /** The connection is over. */
   closeAll(): void {
-    this.outflow.close()
-    const streams = this.#streams.list()
+    this.scheduler.close()
+    const streams = this.#streams.values()
     this.#streams.clear()
     for (const stream of streams) stream.close()
   }
 
   /** The peer never looked at streams behind `lastId`, and has told us so. */
-  refuseBeyond(lastId: number): void {
-    for (const stream of this.#streams.list()) {
-      if (stream.id > lastId) this.#close(stream, errorCode.refusedStream)
+  refuseAbove(lastStreamId: number): void {
+    for (const stream of this.#streams.values()) {
+      if (stream.id > lastStreamId) this.#close(stream, errorCode.refusedStream)
     }
   }
 
-  reply(stream: Stream, message: Uint8Array): boolean {
-    return this.outflow.reply(stream, message)
+  trySendUnaryResponse(stream: Stream, message: Uint8Array): boolean {
+    return this.scheduler.trySendUnaryResponse(stream, message)
   }
 
-  respond(stream: Stream, headers: Fields): void {
-    this.outflow.respond(stream, headers)
+  sendHeaders(stream: Stream, headers: HeaderFields): void {
+    this.scheduler.sendHeaders(stream, headers)
   }
 
   send(stream: Stream): void {
-    this.outflow.send(stream)
+    this.scheduler.send(stream)
   }
 
-  consumed(stream: Stream, bytes: number): void {
-    this.#release(bytes)
+  onConsumed(stream: Stream, bytes: number): void {
+    this.#releaseBuffered(bytes)
     if (stream.isRemoteDone || stream.isClosed) return
-    const more = stream.receiveWindow.giveBack(bytes)
-    if (more > 0) this.outflow.number(frameType.windowUpdate, stream.id, more)
+    const increment = stream.receiveWindow.release(bytes)
+    if (increment > 0) this.scheduler.sendUint32Frame(frameType.windowUpdate, stream.id, increment)
   }
 
   reset(stream: Stream, code: ErrorCode): void {
@@ -141,118 +144,127 @@ export class StreamTable implements Carrier {
   }
 
   sendReset(id: number, code: ErrorCode): void {
-    this.outflow.number(frameType.reset, id, code)
-    this.#rules.onOwnReset(id)
+    this.scheduler.sendUint32Frame(frameType.reset, id, code)
+    this.#policy.onLocalReset(id)
   }
 
   /** The peer broke a rule of the stream. */
-  giveUp(stream: Stream, code: ErrorCode): void {
+  resetForError(stream: Stream, code: ErrorCode): void {
     stream.reset(code)
-    this.#rules.onPeerReset()
+    this.#policy.onPeerReset()
   }
 
-  onData({ stream: id, flags }: FrameHead, bytes: Buffer, start: number, stop: number): void {
-    if (id === 0) throw protocolFault('DATA on no stream')
-    const { from, end } = withoutPadding(flags, bytes, start, stop)
+  onData(
+    { streamId: id, flags }: FrameHeader,
+    bytes: Buffer,
+    payloadStart: number,
+    payloadEnd: number,
+  ): void {
+    if (id === 0) throw protocolError('DATA on no stream')
+    const { from, end } = withoutPadding(flags, bytes, payloadStart, payloadEnd)
     const isEnd = (flags & flag.endStream) !== 0
-    if (start === stop && !isEnd) this.#rules.onEmptyData()
+    if (payloadStart === payloadEnd && !isEnd) this.#policy.onEmptyData()
     // Padding counts, too (RFC 9113 §6.9.1).
-    const size = stop - start
-    if (!this.#receiveWindow.take(size)) throw windowFault('the connection')
-    if (!this.#rules.holdsPaused) this.#giveBack(size)
-    const stream = this.#openStream(id)
+    const size = payloadEnd - payloadStart
+    if (!this.#receiveWindow.consume(size)) throw flowControlError('the connection')
+    if (!this.#policy.buffersWhilePaused) this.#replenishWindow(size)
+    const stream = this.#findOpenStream(id)
     if (stream === undefined) {
-      this.#release(size)
-      this.#rules.onLateData(id)
+      this.#releaseBuffered(size)
+      this.#policy.onDataAfterClose(id)
       return
     }
-    const problem = dataProblem(stream, { size, contentBytes: end - from, isEnd })
-    if (problem !== undefined) {
-      this.#release(size)
-      this.giveUp(stream, problem)
+    const streamError = checkDataFrame(stream, { size, contentBytes: end - from, isEnd })
+    if (streamError !== undefined) {
+      this.#releaseBuffered(size)
+      this.resetForError(stream, streamError)
       return
     }
     const paddingBytes = size - (end - from)
-    if (paddingBytes > 0) this.consumed(stream, paddingBytes)
+    if (paddingBytes > 0) this.onConsumed(stream, paddingBytes)
     if (end > from) stream.receive(bytes.subarray(from, end))
-    if (isEnd) this.remoteEnded(stream)
-    else if (end > from) this.#rules.onContent(stream)
+    if (isEnd) this.onRemoteEnd(stream)
+    else if (end > from) this.#policy.onDataDelivered(stream)
   }
 
-  onTrailers(stream: Stream, { section, isEnd }: HeaderBlock): void {
-    if (stream.isRemoteDone) this.giveUp(stream, errorCode.streamClosed)
-    else if (section.isTooLarge) this.giveUp(stream, errorCode.enhanceYourCalm)
-    else if (!isEnd || trailersFault(section) !== undefined || !stream.expects(0, true)) {
-      this.giveUp(stream, errorCode.protocol)
+  onTrailers(stream: Stream, { section, endsStream }: HeaderBlock): void {
+    if (stream.isRemoteDone) this.resetForError(stream, errorCode.streamClosed)
+    else if (section.isTooLarge) this.resetForError(stream, errorCode.enhanceYourCalm)
+    else if (
+      !endsStream ||
+      validateTrailers(section) !== undefined ||
+      !stream.checkContentLength(0, true)
+    ) {
+      this.resetForError(stream, errorCode.protocol)
     } else {
       stream.reader?.onTrailers?.(section.headers)
-      this.remoteEnded(stream)
+      this.onRemoteEnd(stream)
     }
   }
 
   onReset(id: number, bytes: Buffer, from: number, end: number): void {
-    if (end - from !== 4) throw sizeFault('RST_STREAM', end - from)
-    const stream = this.#openStream(id)
+    if (end - from !== 4) throw frameSizeError('RST_STREAM', end - from)
+    const stream = this.#findOpenStream(id)
     if (stream === undefined) return
     this.#close(stream, bytes.readUInt32BE(from))
-    this.#rules.onPeerReset()
+    this.#policy.onPeerReset()
   }
 
-  onWindowUpdate(id: number, more: number): void {
-    const stream = this.#openStream(id)
+  onWindowUpdate(id: number, increment: number): void {
+    const stream = this.#findOpenStream(id)
     if (stream === undefined) return
-    stream.sendWindow += more
-    if (more === 0) this.giveUp(stream, errorCode.protocol)
-    else if (stream.sendWindow > largest31) this.giveUp(stream, errorCode.flowControl)
-    else this.outflow.send(stream)
+    stream.sendWindow += increment
+    if (increment === 0) this.resetForError(stream, errorCode.protocol)
+    else if (stream.sendWindow > maxUint31) this.resetForError(stream, errorCode.flowControl)
+    else this.scheduler.send(stream)
   }
 
-  remoteEnded(stream: Stream): void {
+  onRemoteEnd(stream: Stream): void {
     stream.receiveEnd()
-    this.#onSideEnded(stream)
+    this.#closeIfBothEnded(stream)
   }
 
   /** Undefined: it is closed. That it was never open is a fault. */
-  #openStream(id: number): Stream | undefined {
+  #findOpenStream(id: number): Stream | undefined {
     const stream = this.#streams.get(id)
-    if (stream === undefined && (id === 0 || (id & 1) === 0 || !this.#rules.wasOpen(id))) {
-      throw protocolFault(`stream ${id} is idle`)
+    if (stream === undefined && (id === 0 || (id & 1) === 0 || !this.#policy.wasOpen(id))) {
+      throw protocolError(`stream ${id} is idle`)
     }
     return stream
   }
 
-  #onSideEnded(stream: Stream): void {
+  #closeIfBothEnded(stream: Stream): void {
     if (stream.isRemoteDone && stream.isLocalDone) this.#close(stream)
   }
 
   #close(stream: Stream, code?: number): void {
     if (stream.isClosed) return
-    this.#streams.take(stream.id)
-    this.outflow.forget(stream)
+    this.#streams.remove(stream.id)
+    this.scheduler.remove(stream)
     stream.resetCode = code
-    this.#release(stream.close())
-    this.#rules.onClosed()
+    this.#releaseBuffered(stream.close())
+    this.#policy.onStreamClosed()
   }
 
   /** Bytes that were held, or might have been. */
-  #release(bytes: number): void {
-    if (this.#rules.holdsPaused) this.#giveBack(bytes)
+  #releaseBuffered(bytes: number): void {
+    if (this.#policy.buffersWhilePaused) this.#replenishWindow(bytes)
   }
 
   /** Of the connection's window. */
-  #giveBack(bytes: number): void {
-    const more = bytes > 0 ? this.#receiveWindow.giveBack(bytes) : 0
-    if (more > 0) this.outflow.number(frameType.windowUpdate, 0, more)
+  #replenishWindow(bytes: number): void {
+    const increment = bytes > 0 ? this.#receiveWindow.release(bytes) : 0
+    if (increment > 0) this.scheduler.sendUint32Frame(frameType.windowUpdate, 0, increment)
   }
 }
 
 /** Why data that came end their stream. */
-function dataProblem(
+function checkDataFrame(
   stream: Stream,
   { size, contentBytes, isEnd }: { size: number; contentBytes: number; isEnd: boolean },
 ): ErrorCode | undefined {
   if (stream.isRemoteDone) return errorCode.streamClosed
-  if (!stream.hasHead) return errorCode.protocol
-  if (!stream.receiveWindow.take(size)) return errorCode.flowControl
-  return stream.expects(contentBytes, isEnd) ? undefined : errorCode.protocol
+  if (!stream.hasReceivedHeaders) return errorCode.protocol
+  if (!stream.receiveWindow.consume(size)) return errorCode.flowControl
+  return stream.checkContentLength(contentBytes, isEnd) ? undefined : errorCode.protocol
 }

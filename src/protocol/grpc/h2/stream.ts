@@ -8,14 +8,14 @@ import type { Headers } from './field-section.js'
 import type { ErrorCode } from './frames.js'
 import type { HeaderField } from './literals.js'
 
-export type Fields = readonly HeaderField[]
+export type HeaderFields = readonly HeaderField[]
 
 /** Who reads what the peer sends: a request, or an answer. */
 export interface StreamReader {
   /** The headers of an answer; those of a request were there before its reader. */
-  onHead?(headers: Headers): void
+  onHeaders?(headers: Headers): void
   /** A view of what was received. */
-  onData(piece: Buffer): void
+  onData(chunk: Buffer): void
   /** Behind all data, and told at once: a server may still hold some of those. */
   onTrailers?(headers: Headers): void
   /** It is whole. */
@@ -32,40 +32,40 @@ export interface StreamOwner {
 }
 
 /** The connection, as its streams see it. */
-export interface Carrier {
+export interface StreamHost {
   /** False: there is no room for all of it at once. */
-  reply(stream: Stream, message: Uint8Array): boolean
-  respond(stream: Stream, headers: Fields): void
+  trySendUnaryResponse(stream: Stream, message: Uint8Array): boolean
+  sendHeaders(stream: Stream, headers: HeaderFields): void
   /** The stream has something to send that it had not before. */
   send(stream: Stream): void
   /** So many bytes of what came are no longer held. */
-  consumed(stream: Stream, bytes: number): void
+  onConsumed(stream: Stream, bytes: number): void
   reset(stream: Stream, code: ErrorCode): void
 }
 
 /** Of an answer of gRPC. */
-export const answerHeaders: Fields = [
+export const grpcResponseHeaders: HeaderFields = [
   [':status', '200'],
   ['content-type', 'application/grpc'],
 ]
 
-export const okTrailers: Fields = [['grpc-status', '0']]
+export const okTrailers: HeaderFields = [['grpc-status', '0']]
 
 const noHeaders: Headers = {}
 
 interface StreamOptions {
   /** Windows. */
-  readonly send: number
-  readonly receive: number
+  readonly sendWindowBytes: number
+  readonly receiveWindowBytes: number
   /** Nothing is handed on during a pause. Else its reader takes another window at most. */
-  readonly holdsPaused: boolean
+  readonly buffersWhilePaused: boolean
 }
 
 export class Stream {
   readonly id: number
   /** Of the peer; empty before begin(). */
   headers: Headers = noHeaders
-  hasHead = false
+  hasReceivedHeaders = false
   reader: StreamReader | undefined
   owner: StreamOwner | undefined
   isRemoteDone = false
@@ -83,79 +83,84 @@ export class Stream {
   hasSentHeaders = false
   isEnding = false
   /** Behind the queue; undefined: the data are the end. */
-  trailers: Fields | undefined
-  wantsDrain = false
-  readonly #carrier: Carrier
+  trailers: HeaderFields | undefined
+  needsDrain = false
+  readonly #host: StreamHost
   /** What is left of a content-length; undefined: the peer named none. */
   #expectedBytes: number | undefined
   #isPaused = false
-  readonly #holdsPaused: boolean
+  readonly #buffersWhilePaused: boolean
   /** What was handed on although it is paused. */
-  #owedBytes = 0
-  #isEndHanded = false
+  #unreleasedBytes = 0
+  #isEndDelivered = false
   /** Made for a stream that is paused: most are not. */
-  #held: HeldBytes | undefined
+  #pausedData: CoalescingBuffer | undefined
 
-  constructor(carrier: Carrier, id: number, { send, receive, holdsPaused }: StreamOptions) {
-    this.#carrier = carrier
+  constructor(
+    host: StreamHost,
+    id: number,
+    { sendWindowBytes, receiveWindowBytes, buffersWhilePaused }: StreamOptions,
+  ) {
+    this.#host = host
     this.id = id
-    this.#holdsPaused = holdsPaused
-    this.sendWindow = send
-    this.receiveWindow = new ReceiveWindow(receive)
+    this.#buffersWhilePaused = buffersWhilePaused
+    this.sendWindow = sendWindowBytes
+    this.receiveWindow = new ReceiveWindow(receiveWindowBytes)
   }
 
   /** Of the connection: the peer's headers are here. */
-  begin(headers: Headers): void {
+  receiveHeaders(headers: Headers): void {
     this.headers = headers
-    this.hasHead = true
+    this.hasReceivedHeaders = true
     const length = headers['content-length']
     if (length !== undefined) this.#expectedBytes = /^\d+$/.test(length) ? Number(length) : -1
   }
 
   /** Headers, one message and status OK, together where there is room. */
   reply(message: Uint8Array): void {
-    if (!this.#isWritable || this.#carrier.reply(this, message)) return
-    const head = Buffer.alloc(5)
-    head.writeUInt32BE(message.length, 1)
-    this.write(head, Buffer.from(message.buffer, message.byteOffset, message.length))
+    if (!this.#isWritable || this.#host.trySendUnaryResponse(this, message)) return
+    const prefix = Buffer.alloc(5)
+    prefix.writeUInt32BE(message.length, 1)
+    this.write(prefix, Buffer.from(message.buffer, message.byteOffset, message.length))
     this.end(okTrailers)
   }
 
   /** Our headers; without this they are those of an answer of gRPC. */
-  respond(headers: Fields): void {
-    if (this.#isWritable && !this.hasSentHeaders) this.#carrier.respond(this, headers)
+  sendHeaders(headers: HeaderFields): void {
+    if (this.#isWritable && !this.hasSentHeaders) this.#host.sendHeaders(this, headers)
   }
 
   /** False: not all could go yet; the reader is told when it has. Pieces must not change. */
-  write(...pieces: Buffer[]): boolean {
+  write(...chunks: Buffer[]): boolean {
     if (!this.#isWritable) return true
-    if (!this.hasSentHeaders) this.respond(answerHeaders)
-    for (const piece of pieces) this.#enqueue(piece)
-    this.#carrier.send(this)
-    this.wantsDrain = this.queuedBytes > 0
-    return !this.wantsDrain
+    if (!this.hasSentHeaders) this.sendHeaders(grpcResponseHeaders)
+    for (const chunk of chunks) this.#enqueue(chunk)
+    this.#host.send(this)
+    this.needsDrain = this.queuedBytes > 0
+    return !this.needsDrain
   }
 
   /** The piece is the end, and goes as such; the headers went before. */
-  writeLast(piece: Buffer): void {
+  writeLast(chunk: Buffer): void {
     if (!this.#isWritable) return
-    this.#enqueue(piece)
+    this.#enqueue(chunk)
     this.end(undefined)
   }
 
   /** Nothing follows but these; where nothing was before, they go with the headers. */
-  end(trailers: Fields | undefined): void {
+  end(trailers: HeaderFields | undefined): void {
     if (!this.#isWritable) return
     this.isEnding = true
-    if (!this.hasSentHeaders) this.#carrier.respond(this, [...answerHeaders, ...(trailers ?? [])])
+    if (!this.hasSentHeaders)
+      this.#host.sendHeaders(this, [...grpcResponseHeaders, ...(trailers ?? [])])
     else {
       this.trailers = trailers
-      this.#carrier.send(this)
+      this.#host.send(this)
     }
   }
 
   reset(code: ErrorCode): void {
-    if (!this.isClosed) this.#carrier.reset(this, code)
+    if (!this.isClosed) this.#host.reset(this, code)
   }
 
   /** The window holds the peer up until resume(). */
@@ -166,40 +171,40 @@ export class Stream {
   resume(): void {
     if (!this.#isPaused) return
     this.#isPaused = false
-    if (this.#owedBytes > 0) this.#carrier.consumed(this, this.#owedBytes)
-    this.#owedBytes = 0
+    if (this.#unreleasedBytes > 0) this.#host.onConsumed(this, this.#unreleasedBytes)
+    this.#unreleasedBytes = 0
     while (!this.#isPaused) {
-      const piece = this.#held?.shift()
-      if (piece === undefined) break
-      this.#hand(piece)
+      const chunk = this.#pausedData?.shift()
+      if (chunk === undefined) break
+      this.#deliver(chunk)
     }
-    if (this.isRemoteDone) this.#handEnd()
+    if (this.isRemoteDone) this.#deliverEnd()
   }
 
   /** Of the connection: so much content came. False: it is not what content-length says. */
-  expects(bytes: number, isEnd: boolean): boolean {
+  checkContentLength(bytes: number, endsStream: boolean): boolean {
     if (this.#expectedBytes === undefined) return true
     this.#expectedBytes -= bytes
-    return isEnd ? this.#expectedBytes === 0 : this.#expectedBytes >= 0
+    return endsStream ? this.#expectedBytes === 0 : this.#expectedBytes >= 0
   }
 
   /** Of the connection: data came. */
-  receive(piece: Buffer): void {
+  receive(chunk: Buffer): void {
     if (!this.#isPaused) {
-      this.#hand(piece)
-    } else if (this.#holdsPaused) {
-      this.#held ??= new HeldBytes()
-      this.#held.push(piece)
+      this.#deliver(chunk)
+    } else if (this.#buffersWhilePaused) {
+      this.#pausedData ??= new CoalescingBuffer()
+      this.#pausedData.push(chunk)
     } else {
-      this.#owedBytes += piece.length
-      this.reader?.onData(piece)
+      this.#unreleasedBytes += chunk.length
+      this.reader?.onData(chunk)
     }
   }
 
   /** Of the connection: nothing more comes. */
   receiveEnd(): void {
     this.isRemoteDone = true
-    this.#handEnd()
+    this.#deliverEnd()
   }
 
   /** Of the connection: over, by whomever. Returns the bytes that nobody will read. */
@@ -207,9 +212,9 @@ export class Stream {
     this.isClosed = true
     this.queue = undefined
     this.queuedBytes = 0
-    const unreadBytes = this.#held?.bytes ?? 0
-    this.#held?.clear()
-    this.#isEndHanded = true
+    const unreadBytes = this.#pausedData?.sizeBytes ?? 0
+    this.#pausedData?.clear()
+    this.#isEndDelivered = true
     this.owner?.onClose()
     return unreadBytes
   }
@@ -218,22 +223,22 @@ export class Stream {
     return !this.isClosed && !this.isLocalDone && !this.isEnding
   }
 
-  #enqueue(piece: Buffer): void {
-    if (piece.length === 0) return
+  #enqueue(chunk: Buffer): void {
+    if (chunk.length === 0) return
     this.queue ??= []
-    this.queue.push(piece)
-    this.queuedBytes += piece.length
+    this.queue.push(chunk)
+    this.queuedBytes += chunk.length
   }
 
-  #handEnd(): void {
-    if ((this.#isPaused && this.#holdsPaused) || this.#isEndHanded) return
-    this.#isEndHanded = true
+  #deliverEnd(): void {
+    if ((this.#isPaused && this.#buffersWhilePaused) || this.#isEndDelivered) return
+    this.#isEndDelivered = true
     this.reader?.onEnd()
   }
 
-  #hand(piece: Buffer): void {
-    this.#carrier.consumed(this, piece.length)
-    this.reader?.onData(piece)
+  #deliver(chunk: Buffer): void {
+    this.#host.onConsumed(this, chunk.length)
+    this.reader?.onData(chunk)
   }
 }
 
@@ -245,33 +250,33 @@ export class Stream {
 export class ReceiveWindow {
   readonly #size: number
   /** Invariant: left + what is held + givenBack = size. */
-  #left: number
-  #givenBack = 0
+  #availableBytes: number
+  #releasedBytes = 0
 
   constructor(size: number) {
     this.#size = size
-    this.#left = size
+    this.#availableBytes = size
   }
 
   /** False: the peer sent more than it may. */
-  take(bytes: number): boolean {
-    this.#left -= bytes
-    return this.#left >= 0
+  consume(bytes: number): boolean {
+    this.#availableBytes -= bytes
+    return this.#availableBytes >= 0
   }
 
   /** What to tell the peer that it may send in addition; 0: nothing yet. */
-  giveBack(bytes: number): number {
-    this.#givenBack += bytes
-    if (this.#givenBack < this.#size / 2) return 0
-    const more = this.#givenBack
-    this.#left += more
-    this.#givenBack = 0
-    return more
+  release(bytes: number): number {
+    this.#releasedBytes += bytes
+    if (this.#releasedBytes < this.#size / 2) return 0
+    const increment = this.#releasedBytes
+    this.#availableBytes += increment
+    this.#releasedBytes = 0
+    return increment
   }
 }
 
 /** Of a block that takes several pieces; the first is smaller, as most streams hold little. */
-const blockBytesMax = 16 * 1024
+const maxBlockBytes = 16 * 1024
 
 const firstBlockBytes = 256
 
@@ -280,54 +285,55 @@ const firstBlockBytes = 256
  * one byte, and each may be a view of all that the socket gave at once: they are copied together,
  * so that what is held takes the memory that the window says, and not more.
  */
-export class HeldBytes {
-  readonly #full = new Fifo<Buffer>()
+export class CoalescingBuffer {
+  readonly #fullBlocks = new Fifo<Buffer>()
   /** Behind the full ones: the block that is being filled, so far. */
-  #open: Buffer | undefined
-  #fill = 0
-  bytes = 0
+  #currentBlock: Buffer | undefined
+  #filledBytes = 0
+  sizeBytes = 0
   /** Of the next block. */
-  #blockBytes = firstBlockBytes
+  #nextBlockBytes = firstBlockBytes
 
-  push(piece: Buffer): void {
-    this.bytes += piece.length
-    for (let at = 0; at < piece.length; ) {
-      const open = this.#open ?? this.#newBlock(piece.length - at)
-      const copied = piece.copy(open, this.#fill, at)
-      this.#fill += copied
-      at += copied
-      if (this.#fill === open.length) this.#seal()
+  push(chunk: Buffer): void {
+    this.sizeBytes += chunk.length
+    for (let offset = 0; offset < chunk.length; ) {
+      const block = this.#currentBlock ?? this.#newBlock(chunk.length - offset)
+      const copiedBytes = chunk.copy(block, this.#filledBytes, offset)
+      this.#filledBytes += copiedBytes
+      offset += copiedBytes
+      if (this.#filledBytes === block.length) this.#finishBlock()
     }
   }
 
   /** The oldest of it, which is the taker's from now on. */
   shift(): Buffer | undefined {
-    if (this.#full.length === 0) this.#seal()
-    const block = this.#full.shift()
+    if (this.#fullBlocks.length === 0) this.#finishBlock()
+    const block = this.#fullBlocks.shift()
     if (block === undefined) return undefined
-    this.bytes -= block.length
-    if (this.bytes === 0) this.clear()
+    this.sizeBytes -= block.length
+    if (this.sizeBytes === 0) this.clear()
     return block
   }
 
   clear(): void {
-    this.#full.clear()
-    this.#open = undefined
-    this.#fill = 0
-    this.bytes = 0
-    this.#blockBytes = firstBlockBytes
+    this.#fullBlocks.clear()
+    this.#currentBlock = undefined
+    this.#filledBytes = 0
+    this.sizeBytes = 0
+    this.#nextBlockBytes = firstBlockBytes
   }
 
-  #seal(): void {
-    if (this.#open !== undefined) this.#full.push(this.#open.subarray(0, this.#fill))
-    this.#open = undefined
-    this.#fill = 0
+  #finishBlock(): void {
+    if (this.#currentBlock !== undefined)
+      this.#fullBlocks.push(this.#currentBlock.subarray(0, this.#filledBytes))
+    this.#currentBlock = undefined
+    this.#filledBytes = 0
   }
 
-  #newBlock(needed: number): Buffer {
-    const block = Buffer.allocUnsafeSlow(Math.max(needed, this.#blockBytes))
-    this.#blockBytes = Math.min(2 * block.length, blockBytesMax)
-    this.#open = block
+  #newBlock(minBytes: number): Buffer {
+    const block = Buffer.allocUnsafeSlow(Math.max(minBytes, this.#nextBlockBytes))
+    this.#nextBlockBytes = Math.min(2 * block.length, maxBlockBytes)
+    this.#currentBlock = block
     return block
   }
 }

@@ -3,15 +3,15 @@
 // without it: what they send is put together without waiting, and a microtask comes late enough.
 
 /** More than a short command sends. */
-const earlyCount = 8
+const maxMicrotaskCalls = 8
 
-let count = 0
+let microtaskCalls = 0
 
 export function afterTurn(callback: () => void): void {
-  if (count === earlyCount) {
+  if (microtaskCalls === maxMicrotaskCalls) {
     process.nextTick(callback)
     return
   }
-  count++
+  microtaskCalls++
   queueMicrotask(callback)
 }

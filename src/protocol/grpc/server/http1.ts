@@ -8,42 +8,42 @@ import {
   type ServerOptions,
 } from 'node:http'
 import type { Duplex } from 'node:stream'
-import { type ListenAt, Listener, type ListenerOptions } from './listener.js'
+import { Listener, type ListenerOptions, type ListenTarget } from './listener.js'
 
 // Taken now: fake timers that a test puts in its place later are to stop the test's code alone.
 const { setImmediate } = globalThis
 
 interface Http1Options extends ServerOptions<typeof IncomingMessage> {
   /** Whether it took the connection over. */
-  readonly onUpgrade?: OnUpgrade | undefined
+  readonly onUpgrade?: UpgradeHandler | undefined
   /** What came is not HTTP; the connection is to be ended. */
-  readonly onFailure?: (error: Error, socket: Duplex) => void
+  readonly onClientError?: (error: Error, socket: Duplex) => void
 }
 
-export class Http1 {
+export class Http1Server {
   readonly #server: Server
   #isDraining = false
 
-  constructor({ onUpgrade, onFailure, ...options }: Http1Options, serve: RequestListener) {
+  constructor({ onUpgrade, onClientError, ...options }: Http1Options, onRequest: RequestListener) {
     this.#server = createServer(options, (request, response) => {
       // Kept-alive connections fall idle after their answer and must not hold up a stop.
       response.once('close', () => {
         if (this.#isDraining) setImmediate(() => this.#server.closeIdleConnections())
       })
-      serve(request, response)
+      onRequest(request, response)
     })
     if (onUpgrade !== undefined) {
       this.#server.on(
         'upgrade',
-        orAgain(onUpgrade, (socket) => this.take(socket)),
+        upgradeOrFallBack(onUpgrade, (socket) => this.accept(socket)),
       )
     }
-    if (onFailure !== undefined) this.#server.on('clientError', onFailure)
+    if (onClientError !== undefined) this.#server.on('clientError', onClientError)
     // It never listens itself, but only this starts its watch over idle and slow connections.
     this.#server.emit('listening')
   }
 
-  take(socket: Duplex): void {
+  accept(socket: Duplex): void {
     this.#server.emit('connection', socket)
   }
 
@@ -61,63 +61,64 @@ export class Http1 {
  * header, and the connection begins anew with it. What to put back in front of the connection.
  * `head` is what came behind the request's head.
  */
-function withoutUpgrade(
+function serializeWithoutUpgrade(
   { method = 'GET', url = '/', httpVersion, rawHeaders }: IncomingMessage,
   head: Buffer,
 ): Buffer {
   const lines = [`${method} ${url} HTTP/${httpVersion}`]
-  for (let at = 0; at + 1 < rawHeaders.length; at += 2) {
-    const name = rawHeaders[at] ?? ''
-    if (name.toLowerCase() !== 'upgrade') lines.push(`${name}: ${rawHeaders[at + 1]}`)
+  for (let index = 0; index + 1 < rawHeaders.length; index += 2) {
+    const name = rawHeaders[index] ?? ''
+    if (name.toLowerCase() !== 'upgrade') lines.push(`${name}: ${rawHeaders[index + 1]}`)
   }
   return Buffer.concat([Buffer.from(`${lines.join('\r\n')}\r\n\r\n`, 'latin1'), head])
 }
 
-export type OnUpgrade = (request: IncomingMessage, socket: Duplex, head: Buffer) => boolean
+export type UpgradeHandler = (request: IncomingMessage, socket: Duplex, head: Buffer) => boolean
 
 /** For the event `upgrade`: what `take` does not want begins again. */
-const orAgain =
-  (take: OnUpgrade, again: (socket: Duplex) => void) =>
+const upgradeOrFallBack =
+  (onUpgrade: UpgradeHandler, serveAgain: (socket: Duplex) => void) =>
   (request: IncomingMessage, socket: Duplex, head: Buffer): void => {
-    if (take(request, socket, head)) return
-    socket.unshift(withoutUpgrade(request, head))
-    again(socket)
+    if (onUpgrade(request, socket, head)) return
+    socket.unshift(serializeWithoutUpgrade(request, head))
+    serveAgain(socket)
   }
 
 export interface HttpListener {
   /** The one taken; 0 for a unix socket. */
   readonly port: number
   /** Breaks every connection; clients may come again at once. */
-  cut(): void
+  destroyConnections(): void
   /** Neither the port nor a connection keeps the process alive from now on. */
   unref(): void
   /** Lets answers under way go out for `graceMs`, then cuts them. */
   close(graceMs: number): Promise<void>
 }
 
-export interface HttpService extends Omit<ListenerOptions, 'onHttp1' | 'onHttp2'> {
+export interface HttpListenerOptions extends Omit<ListenerOptions, 'onHttp1' | 'onHttp2'> {
   readonly http1?: Http1Options
   readonly onRequest: RequestListener
 }
 
 /** A port that serves HTTP/1.1 and nothing else. */
 export async function listenHttp(
-  at: ListenAt,
-  { http1 = {}, onRequest, ...options }: HttpService,
+  address: ListenTarget,
+  { http1 = {}, onRequest, ...options }: HttpListenerOptions,
 ): Promise<HttpListener> {
-  const http = new Http1(http1, onRequest)
-  const listener = new Listener(at, { ...options, onHttp1: (socket) => http.take(socket) })
+  const server = new Http1Server(http1, onRequest)
+  const listener = new Listener(address, { ...options, onHttp1: (socket) => server.accept(socket) })
   return {
-    port: await listener.open(at),
-    cut: () => listener.cut(),
+    port: await listener.open(address),
+    destroyConnections: () => listener.destroyConnections(),
     unref: () => listener.unref(),
     close: async (graceMs) => {
-      http.drain()
+      server.drain()
       listener.stop()
-      const timer = graceMs > 0 ? options.clock.after(graceMs, () => listener.cut()) : undefined
+      const timer =
+        graceMs > 0 ? options.clock.after(graceMs, () => listener.destroyConnections()) : undefined
       timer?.hold?.()
-      if (timer === undefined) listener.cut()
-      await listener.empty()
+      if (timer === undefined) listener.destroyConnections()
+      await listener.allClosed()
       timer?.cancel()
     },
   }

@@ -9,17 +9,17 @@ import tls from 'node:tls'
 import type { Clock } from '../../../platform/clock.js'
 import type { Log } from '../../../platform/log.js'
 import type { Address, ServerTls } from '../address.js'
-import { preface } from '../h2/frame-splitter.js'
-import { rejection, rememberAddress, TlsDoor } from '../tls/tls-door.js'
-import { type ConnectionRoom, connectionRoom } from './connection-room.js'
+import { connectionPreface } from '../h2/frame-splitter.js'
+import { cacheRemoteAddress, rejectionLogFields, TlsAcceptor } from '../tls/tls-acceptor.js'
+import { type ConnectionLimiter, connectionLimiter } from './connection-limiter.js'
 
 /** A client that says nothing, or not enough, is not kept unsorted for longer than this. */
-const silenceMs = 120_000
+const detectionTimeoutMs = 120_000
 
-export type ListenAt = Address & {
+export type ListenTarget = Address & {
   readonly tls?: ServerTls
   /** Clients without TLS may come, too. */
-  readonly isPlainToo?: boolean
+  readonly allowsPlaintext?: boolean
 }
 
 export interface ListenerOptions {
@@ -30,7 +30,7 @@ export interface ListenerOptions {
   /** Other members come here, and find room when clients do not. */
   readonly isForMembers?: boolean
   /** Default: that of the process. */
-  readonly room?: ConnectionRoom
+  readonly limiter?: ConnectionLimiter
   /** Absent: HTTP/2 is not spoken here. */
   onHttp2?(socket: net.Socket): void
   onHttp1(socket: net.Socket): void
@@ -39,40 +39,43 @@ export interface ListenerOptions {
 export class Listener {
   readonly #options: ListenerOptions
   readonly #server: net.Server
-  readonly #door: TlsDoor | undefined
-  readonly #isPlainToo: boolean
+  readonly #tlsAcceptor: TlsAcceptor | undefined
+  readonly #allowsPlaintext: boolean
   readonly #sockets = new Set<net.Socket>()
-  readonly #unsorted = new Set<net.Socket>()
-  #whenEmpty: (() => void) | undefined
+  readonly #undetectedSockets = new Set<net.Socket>()
+  #onAllClosed: (() => void) | undefined
   #isUnref = false
-  #isFull = false
+  #isAtLimit = false
 
-  constructor({ tls: material, isPlainToo = false }: ListenAt, options: ListenerOptions) {
+  constructor(
+    { tls: tlsSettings, allowsPlaintext = false }: ListenTarget,
+    options: ListenerOptions,
+  ) {
     this.#options = options
-    this.#door = material && this.#newDoor(material)
-    this.#isPlainToo = isPlainToo
+    this.#tlsAcceptor = tlsSettings && this.#newTlsAcceptor(tlsSettings)
+    this.#allowsPlaintext = allowsPlaintext
     // What waits for a certificate is not read before: its end would be taken for the connection's.
-    const pauseOnConnect = material !== undefined && !isPlainToo
-    const settings = { noDelay: true, pauseOnConnect, ...options.socket }
-    this.#server = net.createServer(settings, (socket) => {
-      if (!this.#hasRoom(socket)) return
+    const pauseOnConnect = tlsSettings !== undefined && !allowsPlaintext
+    const serverOptions = { noDelay: true, pauseOnConnect, ...options.socket }
+    this.#server = net.createServer(serverOptions, (socket) => {
+      if (!this.#admit(socket)) return
       this.#track(socket)
-      if (this.#door === undefined || this.#isPlainToo) this.#sort(socket)
-      else this.#door.enter(socket)
+      if (this.#tlsAcceptor === undefined || this.#allowsPlaintext) this.#detectAndDispatch(socket)
+      else this.#tlsAcceptor.accept(socket)
     })
   }
 
   /** The port taken; 0 for a unix socket. */
-  async open(at: ListenAt): Promise<number> {
-    const port = await openPort(this.#server, at)
-    this.#server.on('error', (error) => this.#note('cannot accept a connection', error))
+  async open(listenAddress: ListenTarget): Promise<number> {
+    const port = await openPort(this.#server, listenAddress)
+    this.#server.on('error', (error) => this.#logDebug('cannot accept a connection', error))
     return port
   }
 
   /** Takes no new connections; those that said nothing yet are closed. */
   stop(): void {
     this.#server.close()
-    for (const socket of this.#unsorted) socket.destroy()
+    for (const socket of this.#undetectedSockets) socket.destroy()
   }
 
   get openCount(): number {
@@ -87,115 +90,119 @@ export class Listener {
   }
 
   /** Resolves when every connection is closed. */
-  empty(): Promise<void> {
+  allClosed(): Promise<void> {
     if (this.#sockets.size === 0) return Promise.resolve()
     return new Promise((resolve) => {
-      this.#whenEmpty = resolve
+      this.#onAllClosed = resolve
     })
   }
 
-  cut(): void {
+  destroyConnections(): void {
     for (const socket of this.#sockets) socket.destroy()
   }
 
-  #newDoor(material: ServerTls): TlsDoor {
-    return new TlsDoor(material, {
+  #newTlsAcceptor(tlsSettings: ServerTls): TlsAcceptor {
+    return new TlsAcceptor(tlsSettings, {
       protocols: this.#options.onHttp2 === undefined ? ['http/1.1'] : ['h2', 'http/1.1'],
       onOpen: (socket) => {
         if (socket.alpnProtocol === 'h2') this.#dispatch(socket, 'http2')
         else if (socket.alpnProtocol === 'http/1.1') this.#dispatch(socket, 'http1')
-        else this.#sort(socket)
+        else this.#detectAndDispatch(socket)
       },
-      onRefused: (socket, reason) => this.#reject(socket, reason),
+      onRejected: (socket, reason) => this.#logRejection(socket, reason),
     })
   }
 
   /** Says once why it refuses, until there is room again. */
-  #hasRoom(socket: net.Socket): boolean {
-    const { room = connectionRoom, isForMembers: isMember = false, log } = this.#options
-    if (room.take(socket, { isMember })) {
-      this.#isFull = false
+  #admit(socket: net.Socket): boolean {
+    const { limiter = connectionLimiter, isForMembers: isMember = false, log } = this.#options
+    if (limiter.tryAdmit(socket, { isMember })) {
+      this.#isAtLimit = false
       return true
     }
-    if (!this.#isFull) log.warn('refusing connections: the limit of open files is near')
-    this.#isFull = true
+    if (!this.#isAtLimit) log.warn('refusing connections: the limit of open files is near')
+    this.#isAtLimit = true
     socket.destroy()
     return false
   }
 
   #track(socket: net.Socket): void {
     this.#sockets.add(socket)
-    rememberAddress(socket)
+    cacheRemoteAddress(socket)
     if (this.#isUnref) socket.unref()
-    socket.on('error', (error) => this.#note('connection failed', error))
+    socket.on('error', (error) => this.#logDebug('connection failed', error))
     socket.once('close', () => {
       this.#sockets.delete(socket)
-      if (this.#sockets.size === 0) this.#whenEmpty?.()
+      if (this.#sockets.size === 0) this.#onAllClosed?.()
     })
   }
 
   /** Reads until it is known who is to have the connection, and hands it over unread. */
-  #sort(socket: net.Socket): void {
-    this.#unsorted.add(socket)
+  #detectAndDispatch(socket: net.Socket): void {
+    this.#undetectedSockets.add(socket)
     socket.on('error', ignore)
-    let held: Buffer = Buffer.alloc(0)
-    const settle = (protocol?: Protocol) => {
-      limit.cancel()
-      this.#unsorted.delete(socket)
-      socket.off('readable', read)
-      socket.off('close', close)
+    let buffered: Buffer = Buffer.alloc(0)
+    const finish = (protocol?: Protocol) => {
+      timeout.cancel()
+      this.#undetectedSockets.delete(socket)
+      socket.off('readable', onReadable)
+      socket.off('close', onClose)
       if (protocol === undefined) return
-      socket.unshift(held)
+      socket.unshift(buffered)
       this.#dispatch(socket, protocol)
     }
-    const judge = (isOver = false) => {
-      const protocol = protocolOf(held)
+    const tryDetect = (isTimedOut = false) => {
+      const protocol = detectProtocol(buffered)
       // Who begins to greet in HTTP/2 has no more time to say so than others.
-      if (protocol !== undefined && (protocol !== 'http2' || held.length >= preface.length)) {
-        settle(protocol)
-      } else if (isOver) socket.destroy()
+      if (
+        protocol !== undefined &&
+        (protocol !== 'http2' || buffered.length >= connectionPreface.length)
+      ) {
+        finish(protocol)
+      } else if (isTimedOut) socket.destroy()
     }
-    const limit = this.#options.clock.after(silenceMs, () => judge(true))
-    const close = () => settle()
-    const read = () => {
-      const piece: Buffer | null = socket.read()
-      if (piece === null) {
-        if (socket.readableEnded || socket.readableLength === 0) endIfOver(socket)
+    const timeout = this.#options.clock.after(detectionTimeoutMs, () => tryDetect(true))
+    const onClose = () => finish()
+    const onReadable = () => {
+      const chunk: Buffer | null = socket.read()
+      if (chunk === null) {
+        if (socket.readableEnded || socket.readableLength === 0) destroyOnEnd(socket)
         return
       }
-      held = held.length === 0 ? Buffer.from(piece) : Buffer.concat([held, piece])
-      judge()
+      buffered = buffered.length === 0 ? Buffer.from(chunk) : Buffer.concat([buffered, chunk])
+      tryDetect()
     }
-    socket.on('readable', read)
-    socket.once('close', close)
+    socket.on('readable', onReadable)
+    socket.once('close', onClose)
   }
 
   #dispatch(socket: net.Socket, protocol: Protocol): void {
     const { onHttp1, onHttp2 } = this.#options
-    const isPlain = !(socket instanceof tls.TLSSocket)
+    const isPlaintext = !(socket instanceof tls.TLSSocket)
     if (protocol === 'http1') onHttp1(socket)
     else if (protocol === 'http2' && onHttp2 !== undefined) onHttp2(socket)
-    else if (protocol === 'tls' && isPlain && this.#door !== undefined) this.#door.enter(socket)
+    else if (protocol === 'tls' && isPlaintext && this.#tlsAcceptor !== undefined)
+      this.#tlsAcceptor.accept(socket)
     else {
-      const what = protocol === 'tls' ? 'client speaks TLS to a plain port' : 'unknown protocol'
-      this.#reject(socket, what)
+      const reason = protocol === 'tls' ? 'client speaks TLS to a plain port' : 'unknown protocol'
+      this.#logRejection(socket, reason)
       socket.destroy()
     }
   }
 
-  #reject(socket: net.Socket, error: string): void {
+  #logRejection(socket: net.Socket, error: string): void {
     const { log, isForMembers = false } = this.#options
     const endpoint = isForMembers ? 'peer endpoint' : 'client endpoint'
-    log.warn(`rejected connection on ${endpoint}`, rejection(socket, error))
+    log.warn(`rejected connection on ${endpoint}`, rejectionLogFields(socket, error))
   }
 
-  #note(msg: string, error: Error): void {
-    this.#options.log.debug(msg, { error: error.message })
+  #logDebug(message: string, error: Error): void {
+    this.#options.log.debug(message, { error: error.message })
   }
 }
 
 /** A client that half-closed before it said what it speaks will not say more. */
-function endIfOver(socket: net.Socket): void {
+function destroyOnEnd(socket: net.Socket): void {
   if (socket.readableEnded) socket.destroy()
   else socket.once('end', () => socket.destroy())
 }
@@ -210,38 +217,42 @@ type Protocol = 'http2' | 'http1' | 'tls' | 'unknown'
  * (0x16 0x03); PRI is no method of HTTP/1.1. Undefined: more bytes are needed. Three are always
  * enough.
  */
-export function protocolOf(bytes: Uint8Array): Protocol | undefined {
+export function detectProtocol(bytes: Uint8Array): Protocol | undefined {
   const [first, second, third] = bytes
   if (first === undefined) return undefined
   if (first === 0x16) return 'tls'
-  if (!isCapital(first)) return 'unknown'
+  if (!isUppercase(first)) return 'unknown'
   if (second === undefined || third === undefined) return undefined
   const isPreface = first === 0x50 && second === 0x52 && third === 0x49
   if (isPreface) return 'http2'
-  return isCapital(second) && isCapital(third) ? 'http1' : 'unknown'
+  return isUppercase(second) && isUppercase(third) ? 'http1' : 'unknown'
 }
 
-function isCapital(byte: number): boolean {
+function isUppercase(byte: number): boolean {
   return byte >= 0x41 && byte <= 0x5a
 }
 
 /** @returns the port taken; 0 for a unix socket. @throws what the system has against it */
-export async function openPort(server: Server, at: Address): Promise<number> {
+export async function openPort(server: Server, listenAddress: Address): Promise<number> {
   try {
-    return await listen(server, at)
+    return await listen(server, listenAddress)
   } catch (error) {
-    const isTaken = (error as NodeJS.ErrnoException).code === 'EADDRINUSE'
-    if (!isTaken || !('path' in at) || !(await isLeftover(at.path))) throw error
-    await unlink(at.path)
-    return listen(server, at)
+    const isInUse = (error as NodeJS.ErrnoException).code === 'EADDRINUSE'
+    if (!isInUse || !('path' in listenAddress) || !(await isStaleSocket(listenAddress.path)))
+      throw error
+    await unlink(listenAddress.path)
+    return listen(server, listenAddress)
   }
 }
 
-function listen(server: Server, at: Address): Promise<number> {
-  const where = 'path' in at ? { path: at.path } : { host: at.host, port: at.port }
+function listen(server: Server, listenAddress: Address): Promise<number> {
+  const listenOptions =
+    'path' in listenAddress
+      ? { path: listenAddress.path }
+      : { host: listenAddress.host, port: listenAddress.port }
   return new Promise((resolve, reject) => {
     server.once('error', reject)
-    server.listen(where, () => {
+    server.listen(listenOptions, () => {
       server.off('error', reject)
       const address = server.address()
       resolve(address === null || typeof address === 'string' ? 0 : address.port)
@@ -250,7 +261,7 @@ function listen(server: Server, at: Address): Promise<number> {
 }
 
 /** A killed server leaves the file of its socket behind; nobody answers there. */
-async function isLeftover(path: string): Promise<boolean> {
+async function isStaleSocket(path: string): Promise<boolean> {
   if (!(await stat(path)).isSocket()) return false
   return new Promise((resolve) => {
     const socket = connect(path)

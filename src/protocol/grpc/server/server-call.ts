@@ -4,10 +4,10 @@
 import type { Clock, Timer } from '../../../platform/clock.js'
 import type { Log } from '../../../platform/log.js'
 import type { HeaderField } from '../h2/literals.js'
-import { answerHeaders, type Fields, okTrailers, type Stream } from '../h2/stream.js'
-import { type Metadata, parseTimeout, percentEncoded } from '../header-fields.js'
+import { grpcResponseHeaders, type HeaderFields, okTrailers, type Stream } from '../h2/stream.js'
+import { type Metadata, parseTimeout, percentEncode } from '../header-fields.js'
 import { isStatusCode, RpcError, Status } from '../status.js'
-import { largeBytes, type Peer, type ServerSession } from './server-session.js'
+import { largeResponseBytes, type Peer, type ServerSession } from './server-session.js'
 
 export interface ServerCall {
   readonly path: string
@@ -19,20 +19,20 @@ export interface ServerCall {
    * Waits until the client has room for an answer of so many bytes, which it then has to get.
    * Undefined: it has, or the answer is too small to matter. Fails when too many wait.
    */
-  roomFor?(bytes: number): Promise<void> | undefined
+  reserveResponse?(bytes: number): Promise<void> | undefined
 }
 
 /** The module gzip.ts, which is loaded when it is needed. */
-export type Packing = typeof import('../gzip.js')
+export type GzipModule = typeof import('../gzip.js')
 
-interface ServerCallParts {
+interface ServerCallDeps {
   readonly clock: Clock
   readonly log: Log
   readonly receiveMaxBytes: number
 }
 
 /** No timer can be set for longer: 24 days. A client that gives more ends the call itself. */
-const deadlineMsMax = 2 ** 31 - 1
+const maxTimerMs = 2 ** 31 - 1
 
 export class IncomingCall implements ServerCall {
   readonly path: string
@@ -40,7 +40,7 @@ export class IncomingCall implements ServerCall {
   readonly peer: Peer
   readonly stream: Stream
   readonly #session: ServerSession
-  readonly #parts: ServerCallParts
+  readonly #deps: ServerCallDeps
   #controller: AbortController | undefined
   #abortReason: RpcError | undefined
   #timer: Timer | undefined
@@ -48,20 +48,20 @@ export class IncomingCall implements ServerCall {
   /** What its answer adds to the unread bytes of its session. */
   #unreadBytes = 0
   /** Called when the stream is closed. */
-  #onClosed: (() => void)[] | undefined
-  isOver = false
+  #closeCallbacks: (() => void)[] | undefined
+  isDone = false
   /** For a client that compresses: how it is read and answered. */
-  packing: Packing | undefined
+  gzip: GzipModule | undefined
 
-  constructor(stream: Stream, session: ServerSession, parts: ServerCallParts) {
+  constructor(stream: Stream, session: ServerSession, deps: ServerCallDeps) {
     this.stream = stream
     const { headers } = stream
     this.path = headers[':path'] ?? ''
     this.peer = session.peer
     this.metadata = headers
     this.#session = session
-    this.#parts = parts
-    session.callBegins()
+    this.#deps = deps
+    session.onCallStart()
     stream.owner = this
     const timeout = headers['grpc-timeout']
     if (timeout !== undefined) this.#startDeadline(timeout)
@@ -87,72 +87,72 @@ export class IncomingCall implements ServerCall {
 
   /** The only message of a unary answer, and status OK. */
   reply(message: Uint8Array): void {
-    if (this.packing !== undefined) {
-      void this.#replyPacked(this.packing, message)
+    if (this.gzip !== undefined) {
+      void this.#replyCompressed(this.gzip, message)
       return
     }
-    if (!this.#begin()) return
-    this.#session.noteSent()
-    this.#noteAnswer(message.length)
+    if (!this.#markDone()) return
+    this.#session.resetPingStrikes()
+    this.#countUnread(message.length)
     this.stream.reply(message)
   }
 
-  async #replyPacked({ packedFrame }: Packing, message: Uint8Array): Promise<void> {
+  async #replyCompressed({ compressMessage }: GzipModule, message: Uint8Array): Promise<void> {
     let framed: Buffer
     try {
-      framed = await packedFrame(message)
+      framed = await compressMessage(message)
     } catch (error) {
       this.fail(error)
       return
     }
-    if (!this.#begin()) return
-    this.#noteAnswer(framed.length)
+    if (!this.#markDone()) return
+    this.#countUnread(framed.length)
     this.send(framed)
     this.stream.end(okTrailers)
   }
 
-  #noteAnswer(bytes: number): void {
+  #countUnread(bytes: number): void {
     if (this.#unreadBytes > 0 || bytes === 0) return
     this.#unreadBytes = bytes
-    this.#session.noteAnswer(bytes)
+    this.#session.countUnread(bytes)
   }
 
-  roomFor(bytes: number): Promise<void> | undefined {
-    if (bytes < largeBytes) return undefined
+  reserveResponse(bytes: number): Promise<void> | undefined {
+    if (bytes < largeResponseBytes) return undefined
     return new Promise((resolve, reject) => {
-      const make = () => {
+      const grant = () => {
         this.#unreadBytes = bytes
         resolve()
       }
-      const giveUp = () => reject(new RpcError(Status.canceled, 'context canceled'))
+      const cancel = () => reject(new RpcError(Status.canceled, 'context canceled'))
       if (this.stream.isClosed) {
-        giveUp()
+        cancel()
         return
       }
-      const answer = { bytes, make }
-      if (this.#session.reserve(answer)) {
+      const reservation = { bytes, grant }
+      if (this.#session.reserve(reservation)) {
         // Nobody is left to read it: it must not be made when its turn comes.
-        this.#onClosed ??= []
-        this.#onClosed.push(() => this.#session.withdraw(answer) && giveUp())
+        this.#closeCallbacks ??= []
+        this.#closeCallbacks.push(() => this.#session.cancelReservation(reservation) && cancel())
         return
       }
-      reject(tooMuchUnread())
+      reject(tooMuchUnreadError())
     })
   }
 
   /** Ends the call of a client that leaves all its answers unread. */
-  isRefused(): boolean {
-    if (!this.#session.isOverdrawn) return false
-    this.end(tooMuchUnread())
+  rejectIfOverBudget(): boolean {
+    if (!this.#session.isOverBudget) return false
+    this.end(tooMuchUnreadError())
     return true
   }
 
   /** Of the stream: the answer was sent to its end. */
   onSent(): void {
-    if (this.#unreadBytes >= largeBytes) this.#answerLeft()
+    if (this.#unreadBytes >= largeResponseBytes) this.#releaseUnread()
   }
 
-  #answerLeft(): void {
+  #releaseUnread(): void {
     const bytes = this.#unreadBytes
     this.#unreadBytes = 0
     if (bytes > 0) this.#session.release(bytes)
@@ -160,34 +160,34 @@ export class IncomingCall implements ServerCall {
 
   /** Some of the call's messages, framed. False: the client takes no more now; wait for drain. */
   send(framed: Buffer): boolean {
-    this.#session.noteSent()
-    if (this.packing !== undefined) this.stream.respond(packedHeaders)
+    this.#session.resetPingStrikes()
+    if (this.gzip !== undefined) this.stream.sendHeaders(gzipResponseHeaders)
     return this.stream.write(framed)
   }
 
   /** The status. What the client still sends is dropped. */
   end(error: RpcError | undefined): void {
-    if (!this.#begin()) return
+    if (!this.#markDone()) return
     const { stream } = this
-    this.#session.noteSent()
+    this.#session.resetPingStrikes()
     stream.end(error === undefined ? okTrailers : errorTrailers(error))
     stream.resume()
   }
 
   /** Ends the call with whatever a handler threw. */
   fail(thrown: unknown): void {
-    if (this.isOver) return
-    const error = rpcErrorOf(thrown)
+    if (this.isDone) return
+    const error = toRpcError(thrown)
     if (error !== thrown && error.code === Status.unknown) {
-      this.#parts.log.warn('rpc handler failed', { method: this.path, error: error.details })
+      this.#deps.log.warn('rpc handler failed', { method: this.path, error: error.details })
     }
     this.end(error)
   }
 
   /** Claims the right to send the status; false if the call is over already. */
-  #begin(): boolean {
-    if (this.isOver) return false
-    this.isOver = true
+  #markDone(): boolean {
+    if (this.isDone) return false
+    this.isDone = true
     this.#timer?.cancel()
     return !this.stream.isClosed
   }
@@ -198,8 +198,8 @@ export class IncomingCall implements ServerCall {
       this.end(new RpcError(Status.internal, `malformed grpc-timeout: ${text}`))
       return
     }
-    if (timeoutMs > deadlineMsMax) return
-    this.#timer = this.#parts.clock.after(timeoutMs, () => {
+    if (timeoutMs > maxTimerMs) return
+    this.#timer = this.#deps.clock.after(timeoutMs, () => {
       const error = new RpcError(Status.deadlineExceeded, 'context deadline exceeded')
       this.end(error)
       this.abort(error)
@@ -208,11 +208,11 @@ export class IncomingCall implements ServerCall {
 
   /** Of the stream: it is closed, by whomever. */
   onClose(): void {
-    this.#session.callEnds()
-    this.#answerLeft()
-    for (const told of this.#onClosed ?? []) told()
-    if (this.isOver) return
-    this.isOver = true
+    this.#session.onCallEnd()
+    this.#releaseUnread()
+    for (const callback of this.#closeCallbacks ?? []) callback()
+    if (this.isDone) return
+    this.isDone = true
     this.#timer?.cancel()
     this.abort(new RpcError(Status.canceled, 'context canceled'))
   }
@@ -226,10 +226,10 @@ export class IncomingCall implements ServerCall {
   }
 }
 
-const packedHeaders: Fields = [...answerHeaders, ['grpc-encoding', 'gzip']]
+const gzipResponseHeaders: HeaderFields = [...grpcResponseHeaders, ['grpc-encoding', 'gzip']]
 
 /** For a client that goes on to ask without reading. */
-function tooMuchUnread(): RpcError {
+function tooMuchUnreadError(): RpcError {
   const details = 'too many calls wait for earlier answers to be read'
   return new RpcError(Status.resourceExhausted, details)
 }
@@ -237,12 +237,12 @@ function tooMuchUnread(): RpcError {
 function errorTrailers(error: RpcError): HeaderField[] {
   return [
     ['grpc-status', String(error.code)],
-    ['grpc-message', percentEncoded(error.details)],
+    ['grpc-message', percentEncode(error.details)],
   ]
 }
 
 /** The status that a call ends with when its handler threw this. */
-export function rpcErrorOf(thrown: unknown): RpcError {
+export function toRpcError(thrown: unknown): RpcError {
   if (thrown instanceof RpcError) return thrown
   if (typeof thrown !== 'object' || thrown === null) {
     return new RpcError(Status.unknown, String(thrown))

@@ -6,14 +6,14 @@ import type net from 'node:net'
 import tls from 'node:tls'
 import type { Clock, Timer } from '../../../platform/clock.js'
 import type { Log } from '../../../platform/log.js'
-import { type ConnectionFault, errorCode } from '../h2/frames.js'
+import { errorCode, type Http2ConnectionError } from '../h2/frames.js'
 import { ServerConnection } from '../h2/server-connection.js'
 import { unlimited } from '../h2/settings.js'
-import { putOnSocket } from '../h2/socket.js'
+import { attachToSocket } from '../h2/socket.js'
 import type { Stream } from '../h2/stream.js'
 import { KeepAlive } from '../keepalive.js'
 
-const strikesMax = 2
+const maxPingStrikes = 2
 
 // Taken now: fake timers that a test puts in its place later are to stop the test's code alone.
 const { setImmediate } = globalThis
@@ -23,19 +23,19 @@ const { setImmediate } = globalThis
  * answers are not made before it has read: each may be all there is, and would be kept in memory
  * for who never reads. Some of the largest fit, so that only such a client gets there.
  */
-const unreadMaxBytes = 256 * 1024 * 1024
+const defaultMaxUnreadBytes = 256 * 1024 * 1024
 
 /** A larger answer counts as unread until it has left, a smaller one until its stream is closed. */
-export const largeBytes = 64 * 1024
+export const largeResponseBytes = 64 * 1024
 
 /** Calls that wait for that; more are refused. */
-const waitingMax = 1_000
+const maxPendingReservations = 1_000
 
 /** With nothing under way a ping is fine only this long after the last. */
-const idlePingMs = 2 * 60 * 60 * 1000
+const idlePingIntervalMs = 2 * 60 * 60 * 1000
 
 /** The answer to a ping, some window updates, and what TLS adds; more than that is an answer. */
-const controlBytesMax = 256
+const maxControlBytes = 256
 
 /** Per call: more than the largest request that is accepted in practice would need to fly. */
 const streamWindowBytes = 1024 * 1024
@@ -44,7 +44,7 @@ const streamWindowBytes = 1024 * 1024
 const sessionWindowBytes = 8 * 1024 * 1024
 
 /** Of a request, as HTTP/2 counts: 32 bytes a field beside the text. node:http2 allows as much. */
-const headerListBytesMax = 64 * 1024
+const maxHeaderListBytes = 64 * 1024
 
 export interface ServerKeepalive {
   /** Client pings closer together than this are bad manners; three are a reason to part. */
@@ -77,9 +77,9 @@ interface ServerSessionListener {
   onClose(session: ServerSession): void
 }
 
-interface WaitingAnswer {
+interface ResponseReservation {
   readonly bytes: number
-  make(): void
+  grant(): void
 }
 
 export class ServerSession {
@@ -90,13 +90,13 @@ export class ServerSession {
   readonly #keepAlive: KeepAlive
   /** Streams that are open, whether their request is here or not. */
   callCount = 0
-  #strikes = 0
+  #pingStrikes = 0
   #unreadBytes = 0
   /** Of these the answers that never wait for room. */
   #smallUnreadBytes = 0
-  readonly #waiting: WaitingAnswer[] = []
-  readonly #outlet: Outlet
-  #lastPing = Number.NEGATIVE_INFINITY
+  readonly #pendingReservations: ResponseReservation[] = []
+  readonly #writeWatchdog: WriteWatchdog
+  #lastPingAt = Number.NEGATIVE_INFINITY
   readonly #bytesWritten: () => number
   #bytesAtPing = 0
 
@@ -105,18 +105,21 @@ export class ServerSession {
     this.socket = socket
     // What waits in this process has not left yet.
     this.#bytesWritten = () => socket.bytesWritten - socket.writableLength
-    this.peer = peerOf(socket)
-    const own = {
-      streamsMax: options.maxConcurrentStreams ?? unlimited,
+    this.peer = identifyPeer(socket)
+    const connectionOptions = {
+      maxConcurrentStreams: options.maxConcurrentStreams ?? unlimited,
       streamWindowBytes,
       connectionWindowBytes: sessionWindowBytes,
-      headerListBytesMax,
+      maxHeaderListBytes,
       clock: options.clock,
       onStream: (stream: Stream) => listener.onStream(stream, this),
       onPing: () => this.#onPing(),
-      onFault: (fault: ConnectionFault) => this.#onFault(fault),
+      onConnectionError: (error: Http2ConnectionError) => this.#onConnectionError(error),
     }
-    this.#connection = putOnSocket(socket, (transport) => new ServerConnection(transport, own))
+    this.#connection = attachToSocket(
+      socket,
+      (transport) => new ServerConnection(transport, connectionOptions),
+    )
     socket.on('close', () => {
       this.#stopTimers()
       listener.onClose(this)
@@ -128,27 +131,27 @@ export class ServerSession {
       timeoutMs: options.keepalive.timeoutMs,
       bytesRead: () => socket.bytesRead,
       ping,
-      isWanted: () => !this.#connection.isOver,
-      onDead: () => this.cut(),
+      isInUse: () => !this.#connection.isClosed,
+      onDead: () => this.destroy(),
     })
     this.#keepAlive.wake()
-    this.#outlet = new Outlet({
+    this.#writeWatchdog = new WriteWatchdog({
       clock: options.clock,
       bytesRead: () => socket.bytesRead,
       bytesWritten: this.#bytesWritten,
       ping,
       onStuck: () => {
         options.log.debug('http2 session was stuck', { peer: this.peer.address })
-        this.cut()
+        this.destroy()
       },
     })
   }
 
-  callBegins(): void {
+  onCallStart(): void {
     this.callCount++
   }
 
-  callEnds(): void {
+  onCallEnd(): void {
     this.callCount--
   }
 
@@ -156,61 +159,61 @@ export class ServerSession {
    * Takes room for an answer: at once, or when the client has read enough of earlier ones, which
    * its `make` is called for. False: too many wait already.
    */
-  reserve(answer: WaitingAnswer): boolean {
-    if (this.#waiting.length >= waitingMax) return false
-    this.#waiting.push(answer)
-    this.#admit()
+  reserve(reservation: ResponseReservation): boolean {
+    if (this.#pendingReservations.length >= maxPendingReservations) return false
+    this.#pendingReservations.push(reservation)
+    this.#grantReservations()
     return true
   }
 
   /** False: it waits no more, so it has its room. */
-  withdraw(answer: WaitingAnswer): boolean {
-    const at = this.#waiting.indexOf(answer)
-    if (at >= 0) this.#waiting.splice(at, 1)
-    return at >= 0
+  cancelReservation(reservation: ResponseReservation): boolean {
+    const index = this.#pendingReservations.indexOf(reservation)
+    if (index >= 0) this.#pendingReservations.splice(index, 1)
+    return index >= 0
   }
 
   /** For an answer that is there already: it counts, and does not wait. */
-  noteAnswer(bytes: number): void {
+  countUnread(bytes: number): void {
     this.#unreadBytes += bytes
-    if (bytes < largeBytes) this.#smallUnreadBytes += bytes
+    if (bytes < largeResponseBytes) this.#smallUnreadBytes += bytes
   }
 
   /** It has asked for so much in small, and reads none of it, that it is to have no more. */
-  get isOverdrawn(): boolean {
-    return this.#smallUnreadBytes > this.#unreadMax
+  get isOverBudget(): boolean {
+    return this.#smallUnreadBytes > this.#maxUnreadBytes
   }
 
   /** It has left, or never will. */
   release(bytes: number): void {
     this.#unreadBytes -= bytes
-    if (bytes < largeBytes) this.#smallUnreadBytes -= bytes
+    if (bytes < largeResponseBytes) this.#smallUnreadBytes -= bytes
     // Not in this turn: when a client goes, its calls end one after the other, and none of those
     // that still wait is to be made for it.
-    if (this.#waiting.length > 0) setImmediate(() => this.#admit())
+    if (this.#pendingReservations.length > 0) setImmediate(() => this.#grantReservations())
   }
 
-  get #unreadMax(): number {
-    return this.#options.unreadMaxBytes ?? unreadMaxBytes
+  get #maxUnreadBytes(): number {
+    return this.#options.unreadMaxBytes ?? defaultMaxUnreadBytes
   }
 
   /** In the order in which they came. One always fits, however large. */
-  #admit(): void {
-    const max = this.#unreadMax
+  #grantReservations(): void {
+    const maxBytes = this.#maxUnreadBytes
     for (;;) {
-      const next = this.#waiting[0]
+      const next = this.#pendingReservations[0]
       if (next === undefined) return
-      if (this.#unreadBytes > 0 && this.#unreadBytes + next.bytes > max) return
-      this.#waiting.shift()
+      if (this.#unreadBytes > 0 && this.#unreadBytes + next.bytes > maxBytes) return
+      this.#pendingReservations.shift()
       this.#unreadBytes += next.bytes
-      next.make()
+      next.grant()
     }
   }
 
   /** Headers or data go out: the client had a reason to listen. */
-  noteSent(): void {
-    this.#strikes = 0
-    this.#lastPing = Number.NEGATIVE_INFINITY
+  resetPingStrikes(): void {
+    this.#pingStrikes = 0
+    this.#lastPingAt = Number.NEGATIVE_INFINITY
   }
 
   /** No new calls; closes when those under way are over. */
@@ -218,41 +221,41 @@ export class ServerSession {
     this.#connection.drain()
   }
 
-  cut(): void {
+  destroy(): void {
     this.#stopTimers()
     this.socket.destroy()
   }
 
   #stopTimers(): void {
     this.#keepAlive.stop()
-    this.#outlet.stop()
+    this.#writeWatchdog.stop()
   }
 
   #onPing(): void {
-    if (this.#connection.isOver) return
+    if (this.#connection.isClosed) return
     const { clock, keepalive } = this.#options
     const now = clock.now()
     const isIdle = this.callCount === 0 && !keepalive.permitWithoutStream
-    const dueMs = isIdle ? idlePingMs : keepalive.minTimeMs
+    const minIntervalMs = isIdle ? idlePingIntervalMs : keepalive.minTimeMs
     // A large answer goes out long after it was handed over, and grpc-go measures with pings how
     // fast it comes: they are no strikes.
-    const written = this.#bytesWritten()
-    if (written - this.#bytesAtPing > controlBytesMax) this.noteSent()
-    this.#bytesAtPing = written
-    if (now - this.#lastPing < dueMs) this.#strikes++
-    this.#lastPing = now
-    if (this.#strikes <= strikesMax) return
+    const writtenBytes = this.#bytesWritten()
+    if (writtenBytes - this.#bytesAtPing > maxControlBytes) this.resetPingStrikes()
+    this.#bytesAtPing = writtenBytes
+    if (now - this.#lastPingAt < minIntervalMs) this.#pingStrikes++
+    this.#lastPingAt = now
+    if (this.#pingStrikes <= maxPingStrikes) return
     this.#options.log.warn('client pings too often', { peer: this.peer.address })
     this.#connection.fail(errorCode.enhanceYourCalm, 'too_many_pings')
   }
 
-  #onFault({ message }: ConnectionFault): void {
+  #onConnectionError({ message }: Http2ConnectionError): void {
     this.#options.log.debug('http2 session failed', { peer: this.peer.address, error: message })
   }
 }
 
 /** Who is at the other end; the common name is of a certificate that was checked. */
-export function peerOf(socket: net.Socket): Peer {
+export function identifyPeer(socket: net.Socket): Peer {
   const { remoteAddress, remotePort } = socket
   const host = remoteAddress?.includes(':') ? `[${remoteAddress}]` : remoteAddress
   const address = host === undefined ? '@' : `${host}:${remotePort ?? 0}` // @: a unix socket
@@ -262,9 +265,9 @@ export function peerOf(socket: net.Socket): Peer {
 }
 
 /** A broken connection stays for twice to three times this. */
-const intervalMs = 60_000
+const writeCheckIntervalMs = 60_000
 
-interface OutletOptions {
+interface WriteWatchdogOptions {
   readonly clock: Clock
   bytesRead(): number
   bytesWritten(): number
@@ -281,18 +284,18 @@ interface OutletOptions {
  *
  * One ping for each silence: a connection that was found sound is asked again when something came.
  */
-class Outlet {
-  readonly #options: OutletOptions
+class WriteWatchdog {
+  readonly #options: WriteWatchdogOptions
   readonly #timer: Timer
-  #seenBytes = -1
+  #lastBytesRead = -1
   /** Bytes read when it was last found sound. */
-  #soundBytes = -1
+  #bytesReadWhenHealthy = -1
   /** Bytes written when a ping was handed over that has to leave. */
   #writtenAtPing: number | undefined
 
-  constructor(options: OutletOptions) {
+  constructor(options: WriteWatchdogOptions) {
     this.#options = options
-    this.#timer = options.clock.every(intervalMs, () => this.#check())
+    this.#timer = options.clock.every(writeCheckIntervalMs, () => this.#check())
   }
 
   stop(): void {
@@ -301,18 +304,18 @@ class Outlet {
 
   #check(): void {
     const { bytesRead, bytesWritten, ping, onStuck } = this.#options
-    const read = bytesRead()
+    const readBytes = bytesRead()
     if (this.#writtenAtPing !== undefined) {
       if (this.#writtenAtPing === bytesWritten()) {
         onStuck()
         return
       }
       this.#writtenAtPing = undefined
-      this.#soundBytes = read
-    } else if (read === this.#seenBytes && read !== this.#soundBytes) {
+      this.#bytesReadWhenHealthy = readBytes
+    } else if (readBytes === this.#lastBytesRead && readBytes !== this.#bytesReadWhenHealthy) {
       this.#writtenAtPing = bytesWritten()
       ping()
     }
-    this.#seenBytes = read
+    this.#lastBytesRead = readBytes
   }
 }

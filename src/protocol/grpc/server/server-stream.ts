@@ -2,15 +2,20 @@
 // write() that waits while the client is slow.
 
 import { Fifo } from '../fifo.js'
-import { type Framed, FrameReader, frames, unframed } from '../frame.js'
 import type { Metadata } from '../header-fields.js'
+import {
+  type FramedMessages,
+  frameMessages,
+  MessageReader,
+  splitMessages,
+} from '../message-framing.js'
 import { MessageQueue } from '../message-queue.js'
 import { RpcError, Status } from '../status.js'
-import type { IncomingCall, Packing, ServerCall } from './server-call.js'
+import type { GzipModule, IncomingCall, ServerCall } from './server-call.js'
 import type { Peer } from './server-session.js'
 
 /** Bytes on their way out before write() makes the handler wait. */
-const roomBytes = 256 * 1024
+const highWaterMarkBytes = 256 * 1024
 
 /** Iteration gives the client's messages and ends when the client has no more to say. */
 export interface ServerStream extends ServerCall, AsyncIterable<Buffer> {
@@ -20,7 +25,7 @@ export interface ServerStream extends ServerCall, AsyncIterable<Buffer> {
    * As write(), for who sends so much that promises count: undefined is room for more. The bytes
    * may be used again afterwards. Streams that are not a call of gRPC do without.
    */
-  writeFramed?(messages: Framed): Promise<void> | undefined
+  writeFramed?(messages: FramedMessages): Promise<void> | undefined
 }
 
 /**
@@ -30,7 +35,7 @@ export interface ServerStream extends ServerCall, AsyncIterable<Buffer> {
 export type StreamHandler = (stream: ServerStream) => Promise<void>
 
 export function serveStream(call: IncomingCall, handle: StreamHandler, maxBytes: number): void {
-  const stream = new Serving(call, maxBytes)
+  const stream = new IncomingStream(call, maxBytes)
   // Called inside the chain, so that a handler which throws before its first await is caught too.
   Promise.resolve(stream)
     .then(handle)
@@ -40,18 +45,18 @@ export function serveStream(call: IncomingCall, handle: StreamHandler, maxBytes:
     )
 }
 
-interface Writer {
+interface BlockedWriter {
   resolve(): void
   reject(error: RpcError): void
 }
 
-class Serving implements ServerStream {
+class IncomingStream implements ServerStream {
   readonly #call: IncomingCall
   readonly #queue: MessageQueue
-  readonly #writers: Writer[] = [] // waiting for room
+  readonly #blockedWriters: BlockedWriter[] = [] // waiting for room
   readonly #maxBytes: number
   /** One for each message in the queue; none where the client never compresses. */
-  readonly #arePacked = new Fifo<boolean>()
+  readonly #compressedFlags = new Fifo<boolean>()
 
   constructor(call: IncomingCall, maxBytes: number) {
     this.#call = call
@@ -60,26 +65,26 @@ class Serving implements ServerStream {
     this.#queue = new MessageQueue({
       pause: () => stream.pause(),
       resume: () => stream.resume(),
-      leave: ignore, // a handler that stops reading may well go on writing
+      onReturn: ignore, // a handler that stops reading may well go on writing
     })
-    const { encoding, packing } = call
-    const takesPacked = packing !== undefined
-    const settings = { maxBytes, encoding, side: 'server', takesPacked } as const
-    const reader = new FrameReader(settings, (message, isPacked) => {
-      if (takesPacked) this.#arePacked.push(isPacked)
+    const { encoding, gzip } = call
+    const acceptsCompressed = gzip !== undefined
+    const readerOptions = { maxBytes, encoding, side: 'server', acceptsCompressed } as const
+    const reader = new MessageReader(readerOptions, (message, isCompressed) => {
+      if (acceptsCompressed) this.#compressedFlags.push(isCompressed)
       this.#queue.push(message)
     })
     stream.reader = {
-      onData: (piece) => {
-        const error = call.isOver ? undefined : reader.push(piece)
-        if (error !== undefined) this.#refuse(error)
+      onData: (chunk) => {
+        const error = call.isDone ? undefined : reader.push(chunk)
+        if (error !== undefined) this.#reject(error)
       },
       onEnd: () => {
-        if (call.isOver || reader.isBetween) this.#queue.end()
-        else this.#refuse(new RpcError(Status.internal, 'unexpected EOF'))
+        if (call.isDone || reader.isAtMessageBoundary) this.#queue.end()
+        else this.#reject(new RpcError(Status.internal, 'unexpected EOF'))
       },
       onDrain: () => {
-        for (const writer of this.#writers.splice(0)) writer.resolve()
+        for (const writer of this.#blockedWriters.splice(0)) writer.resolve()
       },
     }
     call.onAbort((reason) => this.#abort(reason))
@@ -102,47 +107,47 @@ class Serving implements ServerStream {
   }
 
   [Symbol.asyncIterator](): AsyncIterator<Buffer> {
-    const { packing } = this.#call
-    return packing === undefined ? this.#queue : this.#unpacked(packing)
+    const { gzip } = this.#call
+    return gzip === undefined ? this.#queue : this.#decompressedMessages(gzip)
   }
 
   /** Each when its turn comes: a queue that holds little could hold gigabytes otherwise. */
-  async *#unpacked({ unpacked }: Packing): AsyncGenerator<Buffer, void, void> {
+  async *#decompressedMessages({ decompress }: GzipModule): AsyncGenerator<Buffer, void, void> {
     for await (const message of { [Symbol.asyncIterator]: () => this.#queue }) {
-      if (this.#arePacked.shift() !== true) yield message
-      else yield this.#orRefuse(() => unpacked(message, this.#maxBytes))
+      if (this.#compressedFlags.shift() !== true) yield message
+      else yield this.#runOrReject(() => decompress(message, this.#maxBytes))
     }
   }
 
-  #orRefuse<T>(work: () => T): T {
+  #runOrReject<T>(action: () => T): T {
     try {
-      return work()
+      return action()
     } catch (error) {
-      if (error instanceof RpcError) this.#refuse(error)
+      if (error instanceof RpcError) this.#reject(error)
       throw error
     }
   }
 
   write(...messages: Uint8Array[]): Promise<void> {
-    const { packing } = this.#call
-    return this.#send((packing?.packedFrames ?? frames)(messages)) ?? Promise.resolve()
+    const { gzip } = this.#call
+    return this.#send((gzip?.compressMessages ?? frameMessages)(messages)) ?? Promise.resolve()
   }
 
-  writeFramed(framed: Framed): Promise<void> | undefined {
-    const { packing } = this.#call
-    if (packing !== undefined) return this.#send(packing.packedFrames(unframed(framed)))
+  writeFramed(framed: FramedMessages): Promise<void> | undefined {
+    const { gzip } = this.#call
+    if (gzip !== undefined) return this.#send(gzip.compressMessages(splitMessages(framed)))
     return this.#send(Buffer.from(framed.bytes))
   }
 
   /** Undefined: there is room for more. */
   #send(framed: Buffer): Promise<void> | undefined {
-    const { stream, isOver } = this.#call
-    if (isOver || stream.isClosed) {
+    const { stream, isDone } = this.#call
+    if (isDone || stream.isClosed) {
       return Promise.reject(new RpcError(Status.canceled, 'context canceled'))
     }
-    if (this.#call.send(framed) || stream.queuedBytes <= roomBytes) return undefined
+    if (this.#call.send(framed) || stream.queuedBytes <= highWaterMarkBytes) return undefined
     return new Promise((resolve, reject) => {
-      this.#writers.push({ resolve, reject })
+      this.#blockedWriters.push({ resolve, reject })
     })
   }
 
@@ -155,14 +160,14 @@ class Serving implements ServerStream {
   }
 
   /** A message that breaks the rules ends the call, whatever the handler is doing. */
-  #refuse(error: RpcError): void {
+  #reject(error: RpcError): void {
     this.#call.end(error)
     this.#call.abort(error)
   }
 
   #abort(reason: RpcError): void {
     this.#queue.abort(reason)
-    for (const writer of this.#writers.splice(0)) writer.reject(reason)
+    for (const writer of this.#blockedWriters.splice(0)) writer.reject(reason)
   }
 }
 

@@ -1,24 +1,25 @@
 // server-unary.ts: serves one request with one answer. The handler starts as soon as its message
 // is whole, without waiting for the client's half-close.
-import { FrameReader, wholeMessage } from '../frame.js'
+
 import type { StreamReader } from '../h2/stream.js'
+import { MessageReader, parseSingleMessage } from '../message-framing.js'
 import { RpcError, Status } from '../status.js'
 import type { IncomingCall, ServerCall } from './server-call.js'
 
 export type UnaryHandler = (request: Buffer, call: ServerCall) => Promise<Uint8Array> | Uint8Array
 
 export function serveUnary(call: IncomingCall, handle: UnaryHandler, maxBytes: number): void {
-  call.stream.reader = new Request(call, handle, maxBytes)
+  call.stream.reader = new UnaryRequestReader(call, handle, maxBytes)
 }
 
 /** Made for each call, so it has one object and no functions of its own. */
-class Request implements StreamReader {
+class UnaryRequestReader implements StreamReader {
   private readonly call: IncomingCall
   private readonly handle: UnaryHandler
   private readonly maxBytes: number
   /** For a request that comes in pieces, or compressed. */
-  private frames: FrameReader | undefined
-  private isHere = false
+  private messageReader: MessageReader | undefined
+  private hasRequest = false
 
   constructor(call: IncomingCall, handle: UnaryHandler, maxBytes: number) {
     this.call = call
@@ -26,54 +27,63 @@ class Request implements StreamReader {
     this.maxBytes = maxBytes
   }
 
-  onData(piece: Buffer): void {
+  onData(chunk: Buffer): void {
     const { call } = this
-    if (this.isHere || call.isOver) return
-    const message = this.frames === undefined ? wholeMessage(piece, this.maxBytes) : undefined
+    if (this.hasRequest || call.isDone) return
+    const message =
+      this.messageReader === undefined ? parseSingleMessage(chunk, this.maxBytes) : undefined
     if (message !== undefined) {
-      this.take(message, false)
+      this.onRequest(message, false)
       return
     }
-    this.frames ??= this.newFrames()
-    const error = this.frames.push(piece)
+    this.messageReader ??= this.newMessageReader()
+    const error = this.messageReader.push(chunk)
     if (error !== undefined) call.end(error)
   }
 
   onEnd(): void {
-    if (this.isHere) return
+    if (this.hasRequest) return
     // grpc-go's words for a request that ends before its message does, or without one.
-    const isWithout = this.frames === undefined || this.frames.isBetween
-    this.call.end(new RpcError(Status.unknown, isWithout ? 'EOF' : 'unexpected EOF'))
+    const hasNoMessage = this.messageReader === undefined || this.messageReader.isAtMessageBoundary
+    this.call.end(new RpcError(Status.unknown, hasNoMessage ? 'EOF' : 'unexpected EOF'))
   }
 
   onDrain(): void {}
 
-  private newFrames(): FrameReader {
-    const { encoding, packing } = this.call
-    const takesPacked = packing !== undefined
-    const settings = { maxBytes: this.maxBytes, encoding, side: 'server', takesPacked } as const
-    return new FrameReader(settings, (request, isPacked) => this.take(request, isPacked))
+  private newMessageReader(): MessageReader {
+    const { encoding, gzip } = this.call
+    const acceptsCompressed = gzip !== undefined
+    const readerOptions = {
+      maxBytes: this.maxBytes,
+      encoding,
+      side: 'server',
+      acceptsCompressed,
+    } as const
+    return new MessageReader(readerOptions, (request, isCompressed) =>
+      this.onRequest(request, isCompressed),
+    )
   }
 
-  private take(request: Buffer, isPacked: boolean): void {
-    if (this.isHere) return
-    this.isHere = true
+  private onRequest(request: Buffer, isCompressed: boolean): void {
+    if (this.hasRequest) return
+    this.hasRequest = true
     const { call, handle, maxBytes } = this
-    if (call.isOver || call.isRefused()) return
-    const { packing } = call
-    if (packing === undefined || !isPacked) run(call, handle, request)
-    else run(call, (packed) => handle(packing.unpacked(packed, maxBytes), call), request)
+    if (call.isDone || call.rejectIfOverBudget()) return
+    const { gzip } = call
+    if (gzip === undefined || !isCompressed) runHandler(call, handle, request)
+    else
+      runHandler(call, (compressed) => handle(gzip.decompress(compressed, maxBytes), call), request)
   }
 }
 
-function run(call: IncomingCall, handle: UnaryHandler, request: Buffer): void {
+function runHandler(call: IncomingCall, handle: UnaryHandler, request: Buffer): void {
   try {
-    const answer = handle(request, call)
-    if (answer instanceof Uint8Array) {
-      call.reply(answer)
+    const response = handle(request, call)
+    if (response instanceof Uint8Array) {
+      call.reply(response)
       return
     }
-    answer.then(
+    response.then(
       (message) => call.reply(message),
       (error: unknown) => call.fail(error),
     )

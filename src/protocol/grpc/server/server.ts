@@ -2,22 +2,22 @@
 // the callback `http1`; the first bytes of a connection (or ALPN under TLS) decide.
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
-import { foreignExchange } from '../h2/foreign.js'
+import { adaptToHttp1 } from '../h2/http1-adapter.js'
 import type { Stream } from '../h2/stream.js'
-import { isGrpcType } from '../header-fields.js'
+import { isGrpcContentType } from '../header-fields.js'
 import { RpcError, Status } from '../status.js'
-import { Http1, type OnUpgrade } from './http1.js'
-import { type ListenAt, Listener } from './listener.js'
+import { Http1Server, type UpgradeHandler } from './http1.js'
+import { Listener, type ListenTarget } from './listener.js'
 import { IncomingCall } from './server-call.js'
 import { ServerSession, type ServerSessionOptions } from './server-session.js'
 import { type StreamHandler, serveStream } from './server-stream.js'
 import { serveUnary, type UnaryHandler } from './server-unary.js'
 
 export type { ServerTls, TlsClient, TlsProtocol } from '../address.js'
-export type { OnUpgrade } from './http1.js'
-export type { ListenAt } from './listener.js'
-export { rpcErrorOf, type ServerCall } from './server-call.js'
-export { type Peer, peerOf, type ServerKeepalive } from './server-session.js'
+export type { UpgradeHandler } from './http1.js'
+export type { ListenTarget } from './listener.js'
+export { type ServerCall, toRpcError } from './server-call.js'
+export { identifyPeer, type Peer, type ServerKeepalive } from './server-session.js'
 export type { ServerStream, StreamHandler } from './server-stream.js'
 export type { UnaryHandler } from './server-unary.js'
 
@@ -30,7 +30,7 @@ export interface GrpcServerOptions extends ServerSessionOptions {
   readonly handlers: ReadonlyMap<string, Handler>
   readonly http1?: (request: IncomingMessage, response: ServerResponse) => void
   /** Whether it took a connection of HTTP/1.1 over, to speak what its client asks for. */
-  readonly upgrade?: OnUpgrade
+  readonly upgrade?: UpgradeHandler
   readonly receiveMaxBytes: number
 }
 
@@ -44,13 +44,13 @@ export interface OpenCounts {
 
 export interface GrpcServer {
   /** May be called several times. `port` is the one taken (0 for a unix socket). */
-  listen(at: ListenAt): Promise<{ port: number }>
+  listen(address: ListenTarget): Promise<{ port: number }>
   /** What clients have open now. */
   readonly open: OpenCounts
   /** Neither the ports nor the connections keep the process alive from now on. */
   unref(): void
   /** Breaks every connection and goes on to listen. */
-  cutConnections(): void
+  destroyConnections(): void
   /** Refuses new calls at once, lets those under way finish for `graceMs`, then cuts them. */
   close(graceMs: number): Promise<void>
 }
@@ -63,7 +63,7 @@ class Server implements GrpcServer {
   readonly #options: GrpcServerOptions
   readonly #services: ReadonlySet<string | undefined>
   /** Made for the first connection that speaks it. */
-  #http1: Http1 | undefined
+  #http1: Http1Server | undefined
   readonly #listeners = new Set<Listener>()
   readonly #sessions = new Set<ServerSession>()
 
@@ -72,15 +72,15 @@ class Server implements GrpcServer {
     this.#services = new Set([...options.handlers.keys()].map((path) => splitPath(path).service))
   }
 
-  async listen(at: ListenAt): Promise<{ port: number }> {
+  async listen(address: ListenTarget): Promise<{ port: number }> {
     const { clock, log } = this.#options
-    const listener = new Listener(at, {
+    const listener = new Listener(address, {
       clock,
       log,
       onHttp2: (socket) => this.#onHttp2(socket),
       onHttp1: (socket) => this.#onHttp1(socket),
     })
-    const port = await listener.open(at)
+    const port = await listener.open(address)
     this.#listeners.add(listener)
     return { port }
   }
@@ -98,8 +98,8 @@ class Server implements GrpcServer {
     for (const listener of this.#listeners) listener.unref()
   }
 
-  cutConnections(): void {
-    for (const listener of this.#listeners) listener.cut()
+  destroyConnections(): void {
+    for (const listener of this.#listeners) listener.destroyConnections()
   }
 
   async close(graceMs: number): Promise<void> {
@@ -107,14 +107,14 @@ class Server implements GrpcServer {
     for (const listener of listeners) listener.stop()
     this.#http1?.drain()
     for (const session of this.#sessions) session.drain()
-    const cut = () => {
-      for (const session of this.#sessions) session.cut()
-      for (const listener of listeners) listener.cut()
+    const destroyAll = () => {
+      for (const session of this.#sessions) session.destroy()
+      for (const listener of listeners) listener.destroyConnections()
     }
-    const timer = graceMs > 0 ? this.#options.clock.after(graceMs, cut) : undefined
+    const timer = graceMs > 0 ? this.#options.clock.after(graceMs, destroyAll) : undefined
     timer?.hold?.()
-    if (timer === undefined) cut()
-    await Promise.all(listeners.map((listener) => listener.empty()))
+    if (timer === undefined) destroyAll()
+    await Promise.all(listeners.map((listener) => listener.allClosed()))
     timer?.cancel()
     this.#listeners.clear()
   }
@@ -125,8 +125,8 @@ class Server implements GrpcServer {
       socket.destroy()
       return
     }
-    this.#http1 ??= new Http1({ onUpgrade: upgrade }, http1)
-    this.#http1.take(socket)
+    this.#http1 ??= new Http1Server({ onUpgrade: upgrade }, http1)
+    this.#http1.accept(socket)
   }
 
   #onHttp2(socket: Socket): void {
@@ -139,17 +139,17 @@ class Server implements GrpcServer {
 
   #onStream(stream: Stream, session: ServerSession): void {
     const { headers } = stream
-    if (!isGrpcType(headers['content-type'] ?? '') || headers[':method'] !== 'POST') {
-      this.#onForeign(stream, session)
+    if (!isGrpcContentType(headers['content-type'] ?? '') || headers[':method'] !== 'POST') {
+      this.#onPlainHttp(stream, session)
       return
     }
     const call = new IncomingCall(stream, session, this.#options)
     const handler = this.#options.handlers.get(call.path)
-    if (call.isOver) stream.resume()
-    else if (handler === undefined) call.end(this.#unknown(call.path))
+    if (call.isDone) stream.resume()
+    else if (handler === undefined) call.end(this.#unimplementedError(call.path))
     else if (call.encoding === undefined || call.encoding === 'identity') this.#serve(call, handler)
-    else if (call.encoding === 'gzip') void this.#servePacked(call, handler)
-    else call.end(undecodable(call))
+    else if (call.encoding === 'gzip') void this.#serveCompressed(call, handler)
+    else call.end(unsupportedEncodingError(call))
   }
 
   #serve(call: IncomingCall, handler: Handler): void {
@@ -159,18 +159,18 @@ class Server implements GrpcServer {
   }
 
   /** What the client has sent waits until its decompressor is loaded. */
-  async #servePacked(call: IncomingCall, handler: Handler): Promise<void> {
+  async #serveCompressed(call: IncomingCall, handler: Handler): Promise<void> {
     call.stream.pause()
     try {
-      call.packing = await import('../gzip.js')
-      if (!call.isOver) this.#serve(call, handler)
+      call.gzip = await import('../gzip.js')
+      if (!call.isDone) this.#serve(call, handler)
     } catch (error) {
       call.fail(error)
     }
     call.stream.resume()
   }
 
-  #unknown(path: string): RpcError {
+  #unimplementedError(path: string): RpcError {
     const { service, method } = splitPath(path)
     if (service === undefined) {
       return new RpcError(Status.unimplemented, `malformed method name: "${path}"`)
@@ -182,14 +182,14 @@ class Server implements GrpcServer {
   }
 
   /** Plain HTTP over HTTP/2: a curl that negotiated h2 under TLS wants /health as well. */
-  #onForeign(stream: Stream, session: ServerSession): void {
+  #onPlainHttp(stream: Stream, session: ServerSession): void {
     const { http1, clock } = this.#options
     if (http1 === undefined) {
-      stream.respond([[':status', '415']])
+      stream.sendHeaders([[':status', '415']])
       stream.end(undefined)
       return
     }
-    const { request, response } = foreignExchange(stream, session.socket, clock.wall())
+    const { request, response } = adaptToHttp1(stream, session.socket, clock.wall())
     // They have what our handlers use of their HTTP/1.1 namesakes, not their types.
     http1(request as unknown as IncomingMessage, response as unknown as ServerResponse)
   }
@@ -197,13 +197,13 @@ class Server implements GrpcServer {
 
 /** /package.Service/Method, taken apart. */
 function splitPath(path: string): { service: string | undefined; method: string } {
-  const slash = path.lastIndexOf('/')
-  if (!path.startsWith('/') || slash < 1) return { service: undefined, method: '' }
-  return { service: path.slice(1, slash), method: path.slice(slash + 1) }
+  const slashIndex = path.lastIndexOf('/')
+  if (!path.startsWith('/') || slashIndex < 1) return { service: undefined, method: '' }
+  return { service: path.slice(1, slashIndex), method: path.slice(slashIndex + 1) }
 }
 
 /** As grpc-go: an unknown encoding ends a call even if no message of it is compressed. */
-function undecodable({ encoding }: IncomingCall): RpcError {
+function unsupportedEncodingError({ encoding }: IncomingCall): RpcError {
   const details = `grpc: Decompressor is not installed for grpc-encoding "${encoding}"`
   return new RpcError(Status.unimplemented, details)
 }

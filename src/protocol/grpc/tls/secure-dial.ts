@@ -15,9 +15,9 @@ import { isIP, type LookupFunction } from 'node:net'
 import tls, { type PeerCertificate, type SecureContext, type TLSSocket } from 'node:tls'
 import type { Address, TlsOptions } from '../address.js'
 import type { ClientSocket } from '../client/dial.js'
-import { lendingSocket } from '../client/read-buffer.js'
-import { pem, pemBlocks } from './pem.js'
-import { isSelfIssued, nameProblem } from './server-certificate.js'
+import { openWithReadBuffer } from '../client/read-buffer.js'
+import { formatPemBlock, pemBlocks } from './pem.js'
+import { isSelfIssued, verifyHostname } from './server-certificate.js'
 
 export interface SecureSocket {
   readonly socket: ClientSocket
@@ -25,7 +25,7 @@ export interface SecureSocket {
    * Why the server is not the one that is meant; undefined: it is. To be asked after the handshake,
    * before anything is sent. `now` is the time of day.
    */
-  refusal(now: number): Error | undefined
+  verifyServer(now: number): Error | undefined
 }
 
 export class SecureDialer {
@@ -33,26 +33,28 @@ export class SecureDialer {
   readonly #lookup: LookupFunction | undefined
   /** What the client was told to trust and signed itself; undefined: what Node trusts. */
   readonly #roots: readonly string[] | undefined
-  readonly #authorities: readonly X509Certificate[]
-  readonly #servers: readonly X509Certificate[]
+  readonly #intermediates: readonly X509Certificate[]
+  readonly #trustedLeaves: readonly X509Certificate[]
   /** Kept, because reading the authorities of a whole system takes longer than a handshake. */
-  #context: { readonly secureContext: SecureContext; readonly authorityCount: number } | undefined
+  #cachedContext:
+    | { readonly secureContext: SecureContext; readonly intermediateCount: number }
+    | undefined
 
   /** `lookup` stands in for the machine's. */
   constructor(options: TlsOptions, lookup?: LookupFunction) {
     const { ca } = options
-    const { roots, others } = sorted(ca?.toString() ?? '')
+    const { roots, others } = partitionCertificates(ca?.toString() ?? '')
     this.#options = options
     this.#lookup = lookup
     this.#roots = ca === undefined ? undefined : roots
-    this.#authorities = others.filter((certificate) => certificate.ca)
-    this.#servers = others.filter((certificate) => !certificate.ca)
+    this.#intermediates = others.filter((certificate) => certificate.ca)
+    this.#trustedLeaves = others.filter((certificate) => !certificate.ca)
   }
 
   connect(address: Address, now: number): SecureSocket {
     // That the server's certificate has to be for.
-    const name = this.#options.serverName ?? ('path' in address ? 'localhost' : address.host)
-    const socket = lendingSocket((onread) => {
+    const hostname = this.#options.serverName ?? ('path' in address ? 'localhost' : address.host)
+    const socket = openWithReadBuffer((onread) => {
       const options = {
         ...('path' in address
           ? { path: address.path }
@@ -61,46 +63,51 @@ export class SecureDialer {
         onread,
         secureContext: this.#contextAt(now),
         ALPNProtocols: ['h2'],
-        rejectUnauthorized: !this.#options.insecureSkipVerify && this.#servers.length === 0,
-        checkServerIdentity: (_host: string, { raw }: PeerCertificate) => nameProblem(name, raw),
-        ...(isIP(name) === 0 ? { servername: name } : {}), // SNI knows no IP addresses
+        rejectUnauthorized: !this.#options.insecureSkipVerify && this.#trustedLeaves.length === 0,
+        checkServerIdentity: (_host: string, { raw }: PeerCertificate) =>
+          verifyHostname(hostname, raw),
+        ...(isIP(hostname) === 0 ? { servername: hostname } : {}), // SNI knows no IP addresses
       }
       return tls.connect(options)
     })
-    return { socket, refusal: (now) => this.#refusal(socket, name, now) }
+    return { socket, verifyServer: (now) => this.#verifyServer(socket, hostname, now) }
   }
 
   #contextAt(now: number): SecureContext {
-    const authorities = this.#authorities.filter((one) => dateProblem(one, now) === undefined)
-    const authorityCount = authorities.length
-    if (this.#context?.authorityCount === authorityCount) return this.#context.secureContext
+    const validIntermediates = this.#intermediates.filter(
+      (certificate) => verifyValidityPeriod(certificate, now) === undefined,
+    )
+    const intermediateCount = validIntermediates.length
+    if (this.#cachedContext?.intermediateCount === intermediateCount)
+      return this.#cachedContext.secureContext
     const { cert, key } = this.#options
     const secureContext = tls.createSecureContext({
       minVersion: 'TLSv1.2',
       // A list, because Node takes an empty text for none, and then trusts its own authorities.
-      ...(this.#roots && { ca: [...this.#roots, ...authorities.map(withTrust)] }),
+      ...(this.#roots && { ca: [...this.#roots, ...validIntermediates.map(toTrustedPem)] }),
       ...(cert !== undefined && { cert }),
       ...(key !== undefined && { key }),
     })
-    this.#context = { secureContext, authorityCount }
+    this.#cachedContext = { secureContext, intermediateCount }
     return secureContext
   }
 
-  #refusal(socket: TLSSocket, name: string, now: number): Error | undefined {
+  #verifyServer(socket: TLSSocket, hostname: string, now: number): Error | undefined {
     if (socket.authorized || this.#options.insecureSkipVerify) return undefined
     const certificate = socket.getPeerX509Certificate()
-    const isTrusted = this.#servers.some(({ raw }) => certificate?.raw.equals(raw))
-    if (certificate === undefined || !isTrusted) return coded(String(socket.authorizationError))
+    const isTrusted = this.#trustedLeaves.some(({ raw }) => certificate?.raw.equals(raw))
+    if (certificate === undefined || !isTrusted)
+      return errorWithCode(String(socket.authorizationError))
     return (
-      dateProblem(certificate, now) ??
-      purposeProblem(certificate) ??
-      nameProblem(name, certificate.raw)
+      verifyValidityPeriod(certificate, now) ??
+      verifyKeyUsage(certificate) ??
+      verifyHostname(hostname, certificate.raw)
     )
   }
 }
 
 /** Of a PEM text, the certificates that name themselves as their issuer, and the others. */
-function sorted(text: string): { roots: string[]; others: X509Certificate[] } {
+function partitionCertificates(text: string): { roots: string[]; others: X509Certificate[] } {
   const roots: string[] = []
   const others: X509Certificate[] = []
   for (const block of pemBlocks(text, 'CERTIFICATE')) {
@@ -111,31 +118,37 @@ function sorted(text: string): { roots: string[]; others: X509Certificate[] } {
   return { roots, others }
 }
 
-function withTrust({ raw }: X509Certificate): string {
-  return pem('TRUSTED CERTIFICATE', Buffer.concat([raw, trustedForTls]).toString('base64'))
+function toTrustedPem({ raw }: X509Certificate): string {
+  return formatPemBlock(
+    'TRUSTED CERTIFICATE',
+    Buffer.concat([raw, tlsTrustAttribute]).toString('base64'),
+  )
 }
 
 /** In DER: a sequence, in it a sequence of the purposes serverAuth and clientAuth. */
-const trustedForTls = Buffer.from(
+const tlsTrustAttribute = Buffer.from(
   '3016 3014 06082b06010505070301 06082b06010505070302'.replaceAll(' ', ''),
   'hex',
 )
 
 /** An error as OpenSSL gives it through Node. */
-const coded = (code: string): Error => Object.assign(new Error(code), { code })
+const errorWithCode = (code: string): Error => Object.assign(new Error(code), { code })
 
-function dateProblem({ validFrom, validTo }: X509Certificate, now: number): Error | undefined {
-  if (now < Date.parse(validFrom)) return coded('CERT_NOT_YET_VALID')
-  return now > Date.parse(validTo) ? coded('CERT_HAS_EXPIRED') : undefined
+function verifyValidityPeriod(
+  { validFrom, validTo }: X509Certificate,
+  now: number,
+): Error | undefined {
+  if (now < Date.parse(validFrom)) return errorWithCode('CERT_NOT_YET_VALID')
+  return now > Date.parse(validTo) ? errorWithCode('CERT_HAS_EXPIRED') : undefined
 }
 
 /** Object identifiers of extended key usages. */
-const serverAuth = '1.3.6.1.5.5.7.3.1'
-const anyUsage = '2.5.29.37.0'
+const serverAuthOid = '1.3.6.1.5.5.7.3.1'
+const anyUsageOid = '2.5.29.37.0'
 
 /** A certificate that names no purpose is for all. */
-function purposeProblem({ keyUsage }: X509Certificate): Error | undefined {
+function verifyKeyUsage({ keyUsage }: X509Certificate): Error | undefined {
   if (keyUsage === undefined) return undefined
-  const isForServers = keyUsage.includes(serverAuth) || keyUsage.includes(anyUsage)
-  return isForServers ? undefined : coded('INVALID_PURPOSE')
+  const isForServers = keyUsage.includes(serverAuthOid) || keyUsage.includes(anyUsageOid)
+  return isForServers ? undefined : errorWithCode('INVALID_PURPOSE')
 }

@@ -5,29 +5,29 @@ import { X509Certificate } from 'node:crypto'
 import { isIP } from 'node:net'
 
 /** Undefined: it is. `raw` is the certificate in DER. The error has the code that Node's has. */
-export function nameProblem(host: string, raw: Buffer): Error | undefined {
-  const text = problemText(host, raw)
+export function verifyHostname(host: string, raw: Buffer): Error | undefined {
+  const text = hostnameErrorText(host, raw)
   if (text === undefined) return undefined
   return Object.assign(new Error(text), { code: 'ERR_TLS_CERT_ALTNAME_INVALID' })
 }
 
-function problemText(host: string, raw: Buffer): string | undefined {
+function hostnameErrorText(host: string, raw: Buffer): string | undefined {
   const certificate = new X509Certificate(raw)
-  const { dns, ip } = alternativeNames(certificate.subjectAltName)
+  const { dns, ip } = parseAltNames(certificate.subjectAltName)
   if (isIP(host) !== 0) {
     if (certificate.checkIP(host) !== undefined) return undefined
-    if (ip.length > 0) return otherNames(ip, host)
+    if (ip.length > 0) return mismatchText(ip, host)
     return `certificate for ${host} doesn't contain any IP SANs`
   }
-  if (isOneOf(dns, host)) return undefined
-  if (dns.length > 0) return otherNames(dns, host)
+  if (matchesAnyDnsName(dns, host)) return undefined
+  if (dns.length > 0) return mismatchText(dns, host)
   if (ip.length > 0 || !/^CN=/m.test(certificate.subject ?? '')) {
     return `certificate is not valid for any names, but wanted to match ${host}`
   }
   return 'certificate relies on legacy Common Name field, use SANs instead'
 }
 
-const otherNames = (names: readonly string[], host: string): string =>
+const mismatchText = (names: readonly string[], host: string): string =>
   `certificate is valid for ${names.join(', ')}, not ${host}`
 
 /**
@@ -35,23 +35,26 @@ const otherNames = (names: readonly string[], host: string): string =>
  *
  *     DNS:localhost, DNS:*.example.com, IP Address:127.0.0.1
  */
-export function alternativeNames(text = '') {
+export function parseAltNames(text = '') {
   // Node puts a name in quotes that holds a comma or a quote: no host is called like that.
   const names = text.replace(/"(\\.|[^"\\])*"/g, '').split(', ')
-  const of = (kind: string) =>
-    names.filter((name) => name.startsWith(kind)).map((name) => name.slice(kind.length))
-  return { dns: of('DNS:').filter((name) => name !== ''), ip: of('IP Address:') }
+  const namesWithPrefix = (prefix: string) =>
+    names.filter((name) => name.startsWith(prefix)).map((name) => name.slice(prefix.length))
+  return {
+    dns: namesWithPrefix('DNS:').filter((name) => name !== ''),
+    ip: namesWithPrefix('IP Address:'),
+  }
 }
 
-export const isOneOf = (patterns: readonly string[], host: string): boolean =>
-  patterns.some((pattern) => isMatch(pattern.toLowerCase(), host.toLowerCase()))
+export const matchesAnyDnsName = (patterns: readonly string[], host: string): boolean =>
+  patterns.some((pattern) => matchesDnsName(pattern.toLowerCase(), host.toLowerCase()))
 
 /** A star stands for the whole first label, and never alone. */
-function isMatch(pattern: string, host: string): boolean {
+function matchesDnsName(pattern: string, host: string): boolean {
   const name = host.replace(/\.$/, '')
   if (pattern === name) return !pattern.includes('*')
-  const dot = name.indexOf('.')
-  return dot > 0 && pattern === `*${name.slice(dot)}`
+  const dotIndex = name.indexOf('.')
+  return dotIndex > 0 && pattern === `*${name.slice(dotIndex)}`
 }
 
 /**
@@ -68,28 +71,28 @@ function isMatch(pattern: string, host: string): boolean {
  * False for what is no certificate.
  */
 export function isSelfIssued(der: Buffer): boolean {
-  const first = contents(der, contents(der, 0))
-  const serial = der[first] === 0xa0 ? end(der, first) : first
-  const issuer = end(der, end(der, serial))
-  const validity = end(der, issuer)
-  const subject = end(der, validity)
-  const name = der.subarray(issuer, validity)
-  return name.length > 0 && name.equals(der.subarray(subject, end(der, subject)))
+  const firstField = contentsOffset(der, contentsOffset(der, 0))
+  const serial = der[firstField] === 0xa0 ? endOffset(der, firstField) : firstField
+  const issuer = endOffset(der, endOffset(der, serial))
+  const validity = endOffset(der, issuer)
+  const subject = endOffset(der, validity)
+  const issuerName = der.subarray(issuer, validity)
+  return issuerName.length > 0 && issuerName.equals(der.subarray(subject, endOffset(der, subject)))
 }
 
 /** Where the contents of the element at `at` begin. Short lengths take one byte. */
-function contents(der: Buffer, at: number): number {
-  const length = der[at + 1] ?? 0
-  return at + 2 + (length < 0x80 ? 0 : length & 0x7f)
+function contentsOffset(der: Buffer, offset: number): number {
+  const length = der[offset + 1] ?? 0
+  return offset + 2 + (length < 0x80 ? 0 : length & 0x7f)
 }
 
 /** Where the next element begins. */
-function end(der: Buffer, at: number): number {
-  const from = contents(der, at)
-  let length = der[at + 1] ?? 0
+function endOffset(der: Buffer, offset: number): number {
+  const contentsStart = contentsOffset(der, offset)
+  let length = der[offset + 1] ?? 0
   if (length >= 0x80) {
     length = 0
-    for (const byte of der.subarray(at + 2, from)) length = length * 256 + byte
+    for (const byte of der.subarray(offset + 2, contentsStart)) length = length * 256 + byte
   }
-  return from + length
+  return contentsStart + length
 }

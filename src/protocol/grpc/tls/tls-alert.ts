@@ -2,7 +2,7 @@
 // which people search logs. OpenSSL's codes name a version of TLS in front, which changes from
 // release to release: ERR_SSL_SSLV3_ALERT_BAD_CERTIFICATE, ERR_SSL_SSL/TLS_ALERT_BAD_CERTIFICATE.
 
-const texts = {
+const alertTexts = {
   BAD_CERTIFICATE: 'bad certificate',
   UNSUPPORTED_CERTIFICATE: 'unsupported certificate',
   CERTIFICATE_EXPIRED: 'expired certificate',
@@ -15,14 +15,14 @@ const texts = {
   PROTOCOL_VERSION: 'protocol version not supported',
 } as const
 
-export type TlsAlert = keyof typeof texts
+export type TlsAlert = keyof typeof alertTexts
 
 /** Undefined: the error is something else. */
-export function tlsAlert({ code = '' }: { code?: string | undefined }): TlsAlert | undefined {
+export function parseTlsAlert({ code = '' }: { code?: string | undefined }): TlsAlert | undefined {
   const [, name = ''] = /^ERR_SSL_.*_ALERT_([A-Z_]+)$/.exec(code) ?? []
-  return name in texts ? (name as TlsAlert) : undefined
+  return name in alertTexts ? (name as TlsAlert) : undefined
 }
 
 export function alertText(alert: TlsAlert): string {
-  return `remote error: tls: ${texts[alert]}`
+  return `remote error: tls: ${alertTexts[alert]}`
 }

@@ -6,12 +6,12 @@ import path from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { followOptions } from '../../../../src/cli/commands/backup/follow.js'
 import {
-  addressOf,
-  knownStatus,
+  createStatusProvider,
+  parseMetricsAddress,
   serveMetrics,
 } from '../../../../src/cli/commands/backup/metrics.js'
 import type { Connection } from '../../../../src/connection/connect.js'
-import { indexedName, kindOf } from '../../../../src/data/backup/file-names.js'
+import { fileKindOf, indexedFileName } from '../../../../src/data/backup/file-names.js'
 import { folderStore } from '../../../../src/data/backup/store.js'
 import { type Clock, systemClock } from '../../../../src/platform/clock.js'
 import { systemFiles as files } from '../../../../src/platform/files.js'
@@ -35,7 +35,7 @@ const put = async (value: string): Promise<number> => {
   return Number(header?.revision)
 }
 
-const isIndex = (name: string): boolean => kindOf(name) === 'keys'
+const isIndex = (name: string): boolean => fileKindOf(name) === 'keys'
 
 let onBeat = (): void => {}
 
@@ -110,9 +110,9 @@ test('Prometheus is told the same, and then what the follower knows', async () =
     return store.list()
   }
   const heard = { time: 5000, revision: 9, compacted: 0 }
-  const reach = { runAfter: 0, last: 3, heard, reached: heard, snapshot: undefined }
-  const now = knownStatus({ ...store, list }, { clock: systemClock, reach: () => reach })
-  const answering = await serveMetrics(now, addressOf('127.0.0.1:0'))
+  const reach = { runAfter: 0, last: 3, sample: heard, reached: heard, snapshot: undefined }
+  const now = createStatusProvider({ ...store, list }, { clock: systemClock, reach: () => reach })
+  const answering = await serveMetrics(now, parseMetricsAddress('127.0.0.1:0'))
   try {
     const { port } = answering.address() as AddressInfo
     const scrape = async () => (await fetch(`http://127.0.0.1:${port}/metrics`)).text()
@@ -131,7 +131,7 @@ test('Prometheus is told the same, and then what the follower knows', async () =
     answering.close()
     answering.closeAllConnections()
   }
-  expect(() => addressOf('9379')).toThrow('takes HOST:PORT')
+  expect(() => parseMetricsAddress('9379')).toThrow('takes HOST:PORT')
 })
 
 test('prune takes the oldest away and leaves a backup', async () => {
@@ -143,15 +143,15 @@ test('prune takes the oldest away and leaves a backup', async () => {
   expect(stdout.replace('removed', 'would be removed')).toBe(dry.stdout)
   const left = await readdir(folder)
   expect(left.length).toBeLessThan(before.length)
-  expect(left).toEqual(expect.arrayContaining(left.filter(isIndex).map(indexedName)))
+  expect(left).toEqual(expect.arrayContaining(left.filter(isIndex).map(indexedFileName)))
   expect((await cli('backup', 'verify', folder)).stdout).toContain(' 0 problems')
   expect((await cli('get', 'k', '--snapshot', folder)).stdout).toBe('k\n2\n')
   expect((await cli('backup', 'prune', folder)).stderr).toContain('--keep-for 14d')
 })
 
 test('a folder has one follower, and only files of its own', async () => {
-  const { lockedFolder } = await import('../../../../src/data/backup/lock.js')
-  const { unlock } = await lockedFolder(folder, files)
+  const { lockFolder } = await import('../../../../src/data/backup/lock.js')
+  const { unlock } = await lockFolder(folder, files)
   const second = await cli('backup', 'follow', folder)
   expect([second.code, second.stderr]).toEqual([1, expect.stringContaining('is written by')])
   await unlock()

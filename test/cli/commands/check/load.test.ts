@@ -1,13 +1,13 @@
 // load.ts on a clock that the test moves: when requests come due, who sends them, what is counted.
 import { setImmediate } from 'node:timers/promises'
 import { expect, test } from 'vitest'
-import { type Load, runLoad } from '../../../../src/cli/commands/check/load.js'
+import { type LoadOptions, runLoad } from '../../../../src/cli/commands/check/load.js'
 import { newManualClock } from '../../../support/manual-clock.js'
 
 const never = new AbortController().signal
 
 /** A load whose requests are answered by the test, on a clock that the test moves. */
-function loaded(load: Omit<Load, 'send' | 'signal'>, signal: AbortSignal = never) {
+function loaded(load: Omit<LoadOptions, 'send' | 'signal'>, signal: AbortSignal = never) {
   const clock = newManualClock()
   const open: { client: number; answer: () => void; fail: (error: Error) => void }[] = []
   let sent = 0

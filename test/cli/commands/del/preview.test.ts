@@ -29,7 +29,10 @@ async function typed(words: string[], answer: string, program: 'tsctl' | 'etcdct
   const [stdin, stdout, stderr] = [terminal(), terminal(), terminal()]
   stdin.write(answer)
   const code = await main(words, {
-    ...{ stdin, stdout, stderr, program },
+    stdin,
+    stdout,
+    stderr,
+    program,
     env: { ETCDCTL_ENDPOINTS: server.endpoint, ETCDCTL_COMMAND_TIMEOUT: '60s' },
     clock: systemClock,
     random: systemRandom,

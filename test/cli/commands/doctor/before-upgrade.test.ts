@@ -1,6 +1,6 @@
 // Which versions of a running member want a step between on the way to etcd 3.6.
 import { expect, test } from 'vitest'
-import { beforeUpgrade } from '../../../../src/cli/commands/doctor/member.js'
+import { upgradeAdvice } from '../../../../src/cli/commands/doctor/member.js'
 
 test.each([
   ['3.4.23', 1],
@@ -10,5 +10,5 @@ test.each([
   ['3.7.4', 0],
   ['', 0],
 ])('%s', (version, count) => {
-  expect(beforeUpgrade('127.0.0.1:2379', version)).toHaveLength(count)
+  expect(upgradeAdvice('127.0.0.1:2379', version)).toHaveLength(count)
 })

@@ -1,7 +1,7 @@
 // What `doctor` says of a cluster that is well, and that it leaves no trace there. What it finds in
 // every broken situation is in ../../connection/diagnosis.test.ts.
 import { describe, expect, test } from 'vitest'
-import { steps } from '../../../../src/connection/diagnosis/diagnosis.js'
+import { diagnosisSteps } from '../../../../src/connection/diagnosis/diagnosis.js'
 import { startServer } from '../../../../src/sdk/test-server/library.js'
 import { run } from '../../framework/run.js'
 
@@ -24,7 +24,7 @@ describe('a cluster that is well', () => {
       connection: 'real',
     })
     expect({ code, stderr }).toEqual({ code: 0, stderr: '' })
-    expect(rowsOf(stdout).map(({ step }) => step)).toEqual(steps)
+    expect(rowsOf(stdout).map(({ step }) => step)).toEqual(diagnosisSteps)
   })
 
   test('stays as it was, and took the write through its log', async () => {

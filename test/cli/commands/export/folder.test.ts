@@ -148,7 +148,8 @@ describe('nothing is changed by', () => {
       return systemFiles.open(file, mode)
     }
     const { code, stderr } = await run(['import', folder], {
-      ...{ env: { ETCDCTL_ENDPOINTS: server.endpoint }, connection: 'real' },
+      env: { ETCDCTL_ENDPOINTS: server.endpoint },
+      connection: 'real',
       files: { ...systemFiles, open },
     })
     expect(`${code} ${stderr}`).toBe(`1 Error: EACCES: ${at('c')}\n`)
@@ -231,7 +232,8 @@ describe('an export into a folder', () => {
       return systemFiles.open(file, mode)
     }
     const { code } = await run(['export', '--to-dir', folder], {
-      ...{ env: { ETCDCTL_ENDPOINTS: server.endpoint }, connection: 'real' },
+      env: { ETCDCTL_ENDPOINTS: server.endpoint },
+      connection: 'real',
       files: { ...systemFiles, open },
     })
     expect(code).toBe(1)

@@ -88,7 +88,9 @@ test('a namespace in an order that can be applied, without what controllers make
     ...['Namespace shop', 'ConfigMap c', 'Deployment web', 'Gizmo one', 'Gizmo one'],
   ])
   expect(documents[1]).toEqual({
-    ...{ apiVersion: 'v1', kind: 'ConfigMap', data: { a: '1.10' } },
+    apiVersion: 'v1',
+    kind: 'ConfigMap',
+    data: { a: '1.10' },
     metadata: { name: 'c', namespace: 'shop' },
   })
 })

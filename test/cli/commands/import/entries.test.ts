@@ -1,10 +1,10 @@
 // What a file says, as text: a key holds `1.10` if the file has it. Whatever cannot be stored so is
 // refused with its line.
 import { describe, expect, test } from 'vitest'
-import { entriesOf } from '../../../../src/cli/commands/import/entries.js'
+import { parseEntries } from '../../../../src/cli/commands/import/entries.js'
 
 async function stored(text: string, file = 'a.yaml'): Promise<string[]> {
-  const entries = await entriesOf(text, { file, separator: '/' })
+  const entries = await parseEntries(text, { file, separator: '/' })
   return entries.map(({ key, value }) => `${key}=${value}`)
 }
 
@@ -111,8 +111,8 @@ describe('it is taken:', () => {
 
 test.each<[string, string, string]>([
   ['two documents', 'a: 1\n---\nb: 2', 'line 3: a second document'],
-  ['a name that is there twice', 'a: 1\nb:\n  c: 1\n  c: 2', 'line 4: the name "c" is there twice'],
-  ['the same in JSON', '{"a":1,\n"\\u0061":2}', 'line 2: the name "a" is there twice'],
+  ['a name that is there twice', 'a: 1\nb:\n  c: 1\n  c: 2', 'line 4: the name "c" appears twice'],
+  ['the same in JSON', '{"a":1,\n"\\u0061":2}', 'line 2: the name "a" appears twice'],
   [
     'a tag of another program',
     'a: 1\nb: !vault |\n  x',
@@ -126,24 +126,28 @@ test.each<[string, string, string]>([
   ['aliases that grow beyond measure', grown(), 'its aliases repeat more than'],
   ['a comment that YAML does not know', '{a: 1, // x\n b: 2}', 'line 1: a comment begins with #'],
   ['no base64', 'a: !!binary "-"', 'line 1: it is not base64'],
-  ['JSON that was cut', '{"a":1,\n"b":{"c":', 'line 2: it ends where JSON has a value'],
+  [
+    'JSON that was cut',
+    '{"a":1,\n"b":{"c":',
+    'line 2: invalid JSON: expected a value, found the end of the input',
+  ],
   [
     'lines of JSON without keys',
     '{"a":1}\n{"a":2}',
-    'line 2: there is {"a":2} where JSON has the end',
+    'line 2: invalid JSON: expected the end of the input, found {"a":2}',
   ],
-  ['half a character', '{"a":"\\ud83d"}', 'half a character'],
+  ['half a character', '{"a":"\\ud83d"}', 'unpaired surrogate'],
   ['brackets without end', '['.repeat(100_000), 'levels deep'],
-  ['a list', '[\n1,2]', 'line 1: it holds no names'],
+  ['a list', '[\n1,2]', 'line 1: expected an object'],
   ['a list of something else', '[{"key":"a","value":"b"}]', 'only exports of Consul'],
 ])('%s: refused with the line', async (_what, text, problem) => {
   await expect(stored(text)).rejects.toThrow(problem)
 })
 
 test.each<[string, string, string]>([
-  ['text behind a quote', 'A=1\nH="a"b\nC="d"', 'line 2: there is b after the quote'],
+  ['text behind a quote', 'A=1\nH="a"b\nC="d"', 'line 2: unexpected b after the quote'],
   ['a quote without end', 'A=1\nB="c\n', 'line 2: the quote does not end'],
-  ['a name that is there twice', 'A=1\nA=2', 'line 2: the name "A" is there twice'],
+  ['a name that is there twice', 'A=1\nA=2', 'line 2: the name "A" appears twice'],
   ['something else', 'A=1\n[b]', 'line 2: it is not NAME=VALUE'],
 ])('variables with %s: refused with the line', async (_what, text, problem) => {
   await expect(stored(text, '.env')).rejects.toThrow(problem)

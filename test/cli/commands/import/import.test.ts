@@ -141,8 +141,8 @@ describe('nothing is changed by', () => {
   const header = '{"tsctlExport":1,"from":"x","prefix":"app","revision":2,"count":2}\n'
   const [a, b] = ['{"key":"app/a","value":"1"}\n', '{"key":"app/b","value":"2"}\n']
   test.each<[string, string, string | RegExp]>([
-    ['an empty file', '', 'it is empty'],
-    ['blank lines', '\n\n', 'it is empty'],
+    ['an empty file', '', 'input is empty'],
+    ['blank lines', '\n\n', 'input is empty'],
     ['an export without its end', header + a + b, 'is not complete'],
     ['an export that lost keys', `${header}${a}{"end":2}\n`, 'is not complete'],
     ['an export cut in a line', `${header}${a}{"key":"app/b","va`, 'not a JSON object'],
@@ -151,19 +151,19 @@ describe('nothing is changed by', () => {
     ['something behind the end', `${header}${a}${b}{"end":2}\n${a}`, 'nothing may follow'],
     ['a newer format', header.replace('1', '9'), 'newer tsctl'],
     ['a row without a value', `${header}${a}{"key":"app/b"}\n{"end":2}\n`, 'no value'],
-    ['the error of a command', 'Error: context deadline exceeded\n', 'says that it is complete'],
+    ['the error of a command', 'Error: context deadline exceeded\n', 'may be incomplete'],
     ['a name that is there twice', '{"a":1,"a":2}', 'unique'],
     ['an empty name', '{"a":{"":1}}', 'empty name'],
-    ['a list', '[1,2]', 'no names'],
+    ['a list', '[1,2]', 'expected an object'],
     ['a line that was cut', `${a}{"key":"app/b","va`, 'line 2: it is not a JSON object'],
     [
       'a line that is there twice',
       `${a}${b}{"key":"app/a","value":"2"}`,
       'line 3: app/a is there tw',
     ],
-    ['a line without a key', `${a}{"value":"2"}`, 'line 2: there is no key'],
+    ['a line without a key', `${a}{"value":"2"}`, 'line 2: the key is missing'],
     ['a decoded value', `${a}{"key":"app/b","value":{"c":1}}`, 'line 2: the value is not text'],
-    ['nested names of 5 MB', `{"a":"${'x'.repeat(5_000_000)}"}`, 'over 4 MB'],
+    ['nested names of 5 MB', `{"a":"${'x'.repeat(5_000_000)}"}`, 'exceed 4 MB'],
     ['an open quote', 'A="b\n', 'quote'],
     ['an old code page', 'a: \u00e4\n', 'not UTF-8'],
   ])('%s', async (what, content, why) => {

@@ -123,5 +123,5 @@ test('a reader that is gone stops nothing half-way, and is told what is left to 
   })
   expect(done).toEqual(['remove', 'add'])
   expect(stderr).toContain('--listen-peer-urls http://0.0.0.0:2380')
-  expect(stderr).toContain('Give it a vote')
+  expect(stderr).toContain('Promote it once')
 })

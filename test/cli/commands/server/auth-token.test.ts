@@ -1,10 +1,10 @@
 // The text of --auth-token, and how the flags about tokens and passwords reach the configuration.
 import { expect, test } from 'vitest'
-import { serverSettings } from '../../../../src/cli/commands/server/flags.js'
-import { givenTexts } from '../../../../src/cli/commands/server/setting.js'
-import { authToken } from '../../../../src/cli/commands/server/setting-values.js'
+import { parseServerSettings } from '../../../../src/cli/commands/server/flags.js'
+import { createFlagLookup } from '../../../../src/cli/commands/server/setting.js'
+import { parseAuthToken } from '../../../../src/cli/commands/server/setting-values.js'
 
-test.each<[text: string, setting: ReturnType<typeof authToken>]>([
+test.each<[text: string, setting: ReturnType<typeof parseAuthToken>]>([
   ['simple', { kind: 'simple' }],
   [
     'jwt,sign-method=RS256,priv-key=a.key,pub-key=a.pub,ttl=10m',
@@ -22,7 +22,7 @@ test.each<[text: string, setting: ReturnType<typeof authToken>]>([
   ],
   ['jwt,sign-method=HS256,ttl=0', { kind: 'jwt', signMethod: 'HS256', ttlMs: 300_000 }],
 ])('%s', (text, setting) => {
-  expect(authToken(text)).toEqual(setting)
+  expect(parseAuthToken(text)).toEqual(setting)
 })
 
 test.each([
@@ -35,13 +35,15 @@ test.each([
   ['jwt,sign-method=RS256,key=k', 'unknown option key'],
   ['jwt,sign-method=RS256,ttl=5', 'time: missing unit in duration "5"'],
 ])('%j is refused: %s', (text, message) => {
-  expect(() => authToken(text)).toThrow(message)
+  expect(() => parseAuthToken(text)).toThrow(message)
 })
 
 test('flags and variables reach the configuration, flags before variables', () => {
   const typed = { authToken: 'jwt,sign-method=HS256,priv-key=s,ttl=1s', bcryptCost: '12' }
   const env = { ETCD_AUTH_TOKEN: 'simple', ETCD_AUTH_TOKEN_TTL: '60' }
-  expect(serverSettings(givenTexts(typed, env), { logLevel: 'info' }).given).toMatchObject({
+  expect(
+    parseServerSettings(createFlagLookup(typed, env), { logLevel: 'info' }).overrides,
+  ).toMatchObject({
     authToken: { kind: 'jwt', signMethod: 'HS256', privateKeyFile: 's', ttlMs: 1_000 },
     authTokenTtlSeconds: 60,
     bcryptCost: 12,
@@ -50,7 +52,7 @@ test('flags and variables reach the configuration, flags before variables', () =
 
 test('a flag that cannot be read is named', () => {
   const settings = () =>
-    serverSettings(givenTexts({ authToken: 'magic' }, {}), { logLevel: 'info' })
+    parseServerSettings(createFlagLookup({ authToken: 'magic' }, {}), { logLevel: 'info' })
   expect(settings).toThrow(
     'invalid value "magic" for flag --auth-token: the kind must be simple or jwt',
   )

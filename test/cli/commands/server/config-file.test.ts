@@ -1,9 +1,9 @@
 // A configuration file of etcd, as the texts of flags.
 import { describe, expect, test } from 'vitest'
 import { readConfigFile } from '../../../../src/cli/commands/server/config-file.js'
-import { serverSettings } from '../../../../src/cli/commands/server/flags.js'
-import { fileText } from '../../../../src/cli/framework/file-text.js'
-import { list } from '../../../../src/cli/framework/values.js'
+import { parseServerSettings } from '../../../../src/cli/commands/server/flags.js'
+import { decodeTextFile } from '../../../../src/cli/framework/file-text.js'
+import { parseCsvList } from '../../../../src/cli/framework/flag-values.js'
 
 // The keys of the sample that comes with etcd, with values of the forms that are in use.
 const sample = `
@@ -39,9 +39,9 @@ colour: blue
 `
 
 test('keys are flags, with those about TLS in sections of their own', () => {
-  const { texts, unknown } = readConfigFile(sample)
-  const { given, log, inert } = serverSettings(texts, { logLevel: 'info' })
-  expect(given).toEqual({
+  const { texts, unknownKeys } = readConfigFile(sample)
+  const { overrides, log, ignored } = parseServerSettings(texts, { logLevel: 'info' })
+  expect(overrides).toEqual({
     name: 'm1',
     snapshotCount: 10_000,
     strictReconfigCheck: false,
@@ -60,8 +60,8 @@ test('keys are flags, with those about TLS in sections of their own', () => {
     tlsMinVersion: 'TLS1.2',
   })
   expect(log).toMatchObject({ level: 'debug', outputs: ['stderr'] })
-  expect(inert.toSorted()).toEqual(['discovery-fallback', 'enable-pprof'])
-  expect(unknown).toEqual(['colour'])
+  expect(ignored.toSorted()).toEqual(['discovery-fallback', 'enable-pprof'])
+  expect(unknownKeys).toEqual(['colour'])
 })
 
 test('JSON is YAML, too', () => {
@@ -76,7 +76,7 @@ test('a number without quotes is the text that stands there', () => {
 
 test('a list may have names with commas in them', () => {
   const { texts } = readConfigFile('peer-transport-security: {allowed-cn: ["Doe, J", b]}')
-  expect(list(texts('peer-cert-allowed-cn') ?? '')).toEqual(['Doe, J', 'b'])
+  expect(parseCsvList(texts('peer-cert-allowed-cn') ?? '')).toEqual(['Doe, J', 'b'])
 })
 
 test.each([
@@ -85,7 +85,7 @@ test.each([
   ['discovery-srv: example.org', 'discovery-srv=example.org'],
 ])('%s would split a cluster, so it is refused', (content, setting) => {
   const { texts } = readConfigFile(content)
-  expect(() => serverSettings(texts, { logLevel: 'info' })).toThrow(
+  expect(() => parseServerSettings(texts, { logLevel: 'info' })).toThrow(
     `--${setting} is not supported here: each member would start its own cluster`,
   )
 })
@@ -121,14 +121,14 @@ describe('the encoding of the file', () => {
     ['UTF-16 of Windows', Buffer.from(`\ufeff${text}`, 'utf16le')],
     ['UTF-16, the other way round', Buffer.concat([Buffer.from([0xfe, 0xff]), be])],
   ])('%s is read', (_, content) => {
-    expect(readConfigFile(fileText(content, 'c.yml')).texts('name')).toBe('m\u00fc')
+    expect(readConfigFile(decodeTextFile(content, 'c.yml')).texts('name')).toBe('m\u00fc')
   })
 
   test.each([
     ['UTF-16 without a mark', Buffer.from(text, 'utf16le'), 'UTF-16 without a byte-order mark'],
     ['a code page', Buffer.from(`a: 1\n${text}`, 'latin1'), 'an older code page (see line 2)'],
   ])('%s is refused by name', (_, content, problem) => {
-    expect(() => fileText(content, 'c.yml')).toThrow('c.yml is not UTF-8 text')
-    expect(() => fileText(content, 'c.yml')).toThrow(problem)
+    expect(() => decodeTextFile(content, 'c.yml')).toThrow('c.yml is not UTF-8 text')
+    expect(() => decodeTextFile(content, 'c.yml')).toThrow(problem)
   })
 })

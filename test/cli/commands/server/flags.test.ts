@@ -1,14 +1,17 @@
 // The flags of a server: each as a flag and as a variable, what it sets, and what it refuses.
 import { Command } from 'commander'
 import { describe, expect, test } from 'vitest'
-import { serverSettings, serverWords } from '../../../../src/cli/commands/server/flags.js'
-import { givenTexts } from '../../../../src/cli/commands/server/setting.js'
-import { serverWork } from '../../../../src/cli/commands/server.js'
-import { UsageError } from '../../../../src/cli/framework/context.js'
+import {
+  declareServerFlags,
+  parseServerSettings,
+} from '../../../../src/cli/commands/server/flags.js'
+import { createFlagLookup } from '../../../../src/cli/commands/server/setting.js'
+import { resolveServerAction } from '../../../../src/cli/commands/server.js'
+import { UsageError } from '../../../../src/cli/framework/command.js'
 import type { ServerConfig } from '../../../../src/server/config.js'
 
 const settings = (typed: Record<string, unknown>, env: Record<string, string> = {}) =>
-  serverSettings(givenTexts(typed, env), { logLevel: 'info' })
+  parseServerSettings(createFlagLookup(typed, env), { logLevel: 'info' })
 
 const cases: readonly (readonly [flag: string, text: string, config: Partial<ServerConfig>])[] = [
   ['name', 'm1', { name: 'm1' }],
@@ -80,9 +83,9 @@ const variable = (name: string): string => `ETCD_${name.toUpperCase().replaceAll
 
 describe('sets', () => {
   test.each(cases)('--%s=%s', (flag, text, config) => {
-    expect(settings({ [camelCase(flag)]: text }).given).toMatchObject(config)
+    expect(settings({ [camelCase(flag)]: text }).overrides).toMatchObject(config)
     if (text === '') return // an empty variable is none: see below
-    expect(settings({}, { [variable(flag)]: text }).given).toMatchObject(config)
+    expect(settings({}, { [variable(flag)]: text }).overrides).toMatchObject(config)
   })
 
   test.each([
@@ -91,7 +94,7 @@ describe('sets', () => {
     ['revision', '1000', 1000],
   ])('--auto-compaction-retention in mode %s: %s', (mode, text, retention) => {
     const typed = { autoCompactionMode: mode, autoCompactionRetention: text }
-    expect(settings(typed).given.autoCompactionRetention).toBe(retention)
+    expect(settings(typed).overrides.autoCompactionRetention).toBe(retention)
   })
 
   test('a flag beats its variable', () => {
@@ -101,8 +104,8 @@ describe('sets', () => {
       ETCD_AUTO_COMPACTION_RETENTION: '5',
     }
     const typed = { name: 'flag', logLevel: 'debug', autoCompactionRetention: '1' }
-    const { given, log } = settings(typed, env)
-    expect([given.name, log.level, given.autoCompactionRetention]).toEqual([
+    const { overrides, log } = settings(typed, env)
+    expect([overrides.name, log.level, overrides.autoCompactionRetention]).toEqual([
       'flag',
       'debug',
       3_600_000,
@@ -111,7 +114,7 @@ describe('sets', () => {
 })
 
 test('an empty --data-dir is warned of, as nothing is kept', () => {
-  const work = serverWork({ dataDir: '' }, [], { env: {} })
+  const work = resolveServerAction({ dataDir: '' }, [], { env: {} })
   const warnings = ['data-dir was empty; nothing is kept on disk']
   expect(work).toMatchObject({ kind: 'serve', options: { warnings } })
 })
@@ -145,19 +148,19 @@ describe('what files of variables leave around a value', () => {
       ETCD_DISCOVERY_SRV: around(''),
       ETCD_FEATURE_GATES: around('LeaseCheckpoint=true'),
     }
-    const { given, log, inert } = settings({}, env)
-    expect(given).toEqual({ ...cluster, dataDir: '/my data', leaseCheckpoint: true })
-    expect([log.outputs, inert]).toEqual([['stderr', '/a.log'], []])
+    const { overrides, log, ignored } = settings({}, env)
+    expect(overrides).toEqual({ ...cluster, dataDir: '/my data', leaseCheckpoint: true })
+    expect([log.outputs, ignored]).toEqual([['stderr', '/a.log'], []])
   })
 
   test('the byte-order mark of the file does not hide its first variable', () => {
-    expect(settings({}, { '\ufeffETCD_DATA_DIR': '/data' }).given).toEqual({ dataDir: '/data' })
+    expect(settings({}, { '\ufeffETCD_DATA_DIR': '/data' }).overrides).toEqual({ dataDir: '/data' })
   })
 
   test('quotes inside a value are its own', () => {
     const env = { ETCD_CLIENT_CERT_ALLOWED_HOSTNAME: '"a","b"', ETCD_NAME: `it's` }
     const given = { clientCertAllowedHostname: ['a', 'b'], name: `it's` }
-    expect(settings({}, env).given).toEqual(given)
+    expect(settings({}, env).overrides).toEqual(given)
   })
 
   test.each([
@@ -202,16 +205,16 @@ describe('sets nothing and says so', () => {
     ['enable-v2', 'true'],
     ['enable-pprof', 'true'],
   ])('--%s=%s', (flag, text) => {
-    expect(settings({ [camelCase(flag)]: text }).inert).toEqual([flag])
-    expect(settings({}, { [variable(flag)]: text }).inert).toEqual([flag])
+    expect(settings({ [camelCase(flag)]: text }).ignored).toEqual([flag])
+    expect(settings({}, { [variable(flag)]: text }).ignored).toEqual([flag])
   })
 })
 
 test('gates that set nothing are named, beside one that does', () => {
   const featureGates = 'CompactHashCheck=true,LeaseCheckpoint=true,StopGRPCServiceOnDefrag=false'
-  const { given, inert } = settings({ featureGates })
-  expect(given).toMatchObject({ leaseCheckpoint: true })
-  expect(inert).toEqual(['feature-gates=StopGRPCServiceOnDefrag'])
+  const { overrides, ignored } = settings({ featureGates })
+  expect(overrides).toMatchObject({ leaseCheckpoint: true })
+  expect(ignored).toEqual(['feature-gates=StopGRPCServiceOnDefrag'])
 })
 
 test.each([
@@ -255,18 +258,20 @@ describe('refuses', () => {
   })
 
   test('words beside flags', () => {
-    expect(() => serverWork({}, ['word'], { env: {} })).toThrow("'word' is not a valid flag")
+    expect(() => resolveServerAction({}, ['word'], { env: {} })).toThrow(
+      "'word' is not a valid flag",
+    )
   })
 })
 
 test('flags that a command decides by itself are not declared, and their variables are not read', () => {
   const except = ['data-dir', 'feature-gates']
   const command = new Command()
-  serverWords(command, { except })
+  declareServerFlags(command, { except })
   const declared = command.options.map(({ long }) => long)
   expect(declared).toContain('--max-txn-ops')
   expect(declared).not.toContain('--data-dir')
   const env = { ETCD_DATA_DIR: '/x', ETCD_FEATURE_GATES: 'Nothing' }
-  const { given } = serverSettings(givenTexts({}, env), { logLevel: 'warn', except })
-  expect(given).not.toHaveProperty('dataDir')
+  const { overrides } = parseServerSettings(createFlagLookup({}, env), { logLevel: 'warn', except })
+  expect(overrides).not.toHaveProperty('dataDir')
 })

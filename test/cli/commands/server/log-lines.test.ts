@@ -49,9 +49,14 @@ test('every line is JSON, the configuration comes first, and messages are those 
     const { lines, code } = await runToEnd(flags)
     expect(code).toBe(0)
     expect(lines[0]).toMatchObject({
-      ...{ level: 'info', msg: 'starting an etcd server', 'etcd-version': '3.7.4' },
-      ...{ 'member-initialized': false, 'snapshot-count': 77, 'election-timeout': '1s' },
-      ...{ 'data-dir': `${dir}/m`, 'listen-client-urls': ['http://127.0.0.1:0'] },
+      level: 'info',
+      msg: 'starting an etcd server',
+      'etcd-version': '3.7.4',
+      'member-initialized': false,
+      'snapshot-count': 77,
+      'election-timeout': '1s',
+      'data-dir': `${dir}/m`,
+      'listen-client-urls': ['http://127.0.0.1:0'],
     })
     for (const line of lines) expect(line.caller).toMatch(/./)
     const places = awaited.map((msg) => lines.findIndex((line) => msg.test(String(line.msg))))

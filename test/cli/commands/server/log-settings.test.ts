@@ -4,14 +4,14 @@ import { mkdtemp, readFile, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { expect, test } from 'vitest'
-import { logPlan } from '../../../../src/cli/commands/server/log-settings.js'
+import { resolveLogConfig } from '../../../../src/cli/commands/server/log-settings.js'
 import { lineLog } from '../../../../src/platform/log.js'
 import { defaultsOf } from '../../../../src/server/setting.js'
 import { type LogSettings, logSettings } from '../../../../src/server/settings.js'
 import { startServerProcess } from '../../../support/server-process.js'
 
 const plan = (settings: Partial<LogSettings>) =>
-  logPlan({ ...defaultsOf(logSettings), ...settings })
+  resolveLogConfig({ ...defaultsOf(logSettings), ...settings })
 
 test.each([
   [['default'], { isToStderr: true, isToStdout: false, files: [] }],
@@ -26,14 +26,20 @@ test('rotation has the defaults of etcd, and keys in any case', () => {
   const outputs = ['a.log']
   const megabyte = 1024 * 1024
   expect(plan({ outputs, isRotated: true }).rotation).toEqual({
-    ...{ sizeMaxBytes: 100 * megabyte, ageMaxMs: 0, backupsMax: 0 },
-    ...{ isLocalTime: false, isCompressed: false },
+    sizeMaxBytes: 100 * megabyte,
+    ageMaxMs: 0,
+    backupsMax: 0,
+    isLocalTime: false,
+    isCompressed: false,
   })
   const rotation =
     '{"maxsize": 1, "MaxAge": 2, "maxBackups": 3, "localtime": true, "compress": true}'
   expect(plan({ outputs, isRotated: true, rotation }).rotation).toEqual({
-    ...{ sizeMaxBytes: megabyte, ageMaxMs: 2 * 24 * 60 * 60 * 1000, backupsMax: 3 },
-    ...{ isLocalTime: true, isCompressed: true },
+    sizeMaxBytes: megabyte,
+    ageMaxMs: 2 * 24 * 60 * 60 * 1000,
+    backupsMax: 3,
+    isLocalTime: true,
+    isCompressed: true,
   })
 })
 

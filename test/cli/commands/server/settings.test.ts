@@ -5,12 +5,12 @@ import { describe, expect, test } from 'vitest'
 import { readConfigFile } from '../../../../src/cli/commands/server/config-file.js'
 import {
   allSettings,
-  gatesSetting,
-  type InertSetting,
-  inertSettings,
-  type Named,
+  featureGatesSetting,
+  type SettingDescription,
+  type UnsupportedSetting,
+  unsupportedSettings,
 } from '../../../../src/cli/commands/server/setting.js'
-import { defaultText } from '../../../../src/cli/commands/server/setting-values.js'
+import { formatDefault } from '../../../../src/cli/commands/server/setting-values.js'
 import { settingGroups, settings } from '../../../../src/server/settings.js'
 
 const file = (name: string): URL => new URL(`../../../../${name}`, import.meta.url)
@@ -31,13 +31,13 @@ describe.each(['3.5', '3.6', '3.7'])('of etcd %s', (release) => {
     const content = (key: string): string =>
       key.split('.').reduceRight((value, part) => `{"${part}": ${value}}`, '"1"')
     for (const key of listed(`keys-${release}`)) {
-      expect(readConfigFile(content(key)).unknown).toEqual([])
-      expect(readConfigFile(content(key.toUpperCase())).unknown).toEqual([])
+      expect(readConfigFile(content(key)).unknownKeys).toEqual([])
+      expect(readConfigFile(content(key.toUpperCase())).unknownKeys).toEqual([])
     }
   })
 })
 
-const allNames = ({ flag, former = [] }: Named): string[] => [flag, ...former]
+const allNames = ({ flag, former = [] }: SettingDescription): string[] => [flag, ...former]
 
 test('the manual has a table of them', () => {
   const page = file('docs/server-flags.md')
@@ -59,8 +59,8 @@ source). A key in a section is written here with dots.
 An empty text is the default unless the table says otherwise, as templates leave variables empty.
 So is zero for ${quoted(zeroIsDefault)} and \`--grpc-keepalive-*\`.
 
-\`--${gatesSetting.flag}\` sets some of them, too, by the names of etcd's features:
-${gatesSetting.about}.
+\`--${featureGatesSetting.flag}\` sets some of them, too, by the names of etcd's features:
+${featureGatesSetting.about}.
 
 A file of variables may be written for a shell, for systemd or for \`docker run --env-file\`:
 blanks at the ends of a value, one pair of quotes around it, the line ends and the byte-order mark
@@ -75,7 +75,7 @@ This page is written by
 function pageText(): string {
   const groups = Object.entries(settingGroups).map(([title, group]) => {
     const rows = Object.values(group).map((setting) => {
-      return [...names(setting), quoted([defaultText(setting) ?? '']), setting.about]
+      return [...names(setting), quoted([formatDefault(setting) ?? '']), setting.about]
     })
     return section(
       title,
@@ -85,8 +85,8 @@ function pageText(): string {
     )
   })
   const head = ['setting', 'other names, keys in a file', 'why']
-  const ignored = inertSettings.filter(({ only }) => only === undefined)
-  const refused = inertSettings.filter(({ only }) => only !== undefined)
+  const ignored = unsupportedSettings.filter(({ allowedValues }) => allowedValues === undefined)
+  const refused = unsupportedSettings.filter(({ allowedValues }) => allowedValues !== undefined)
   return [
     introduction,
     ...groups,
@@ -112,7 +112,7 @@ function section(title: string, text: string, head: string[], rows: string[][]):
 }
 
 /** The flag, and other ways to it. */
-function names(...settings: readonly Named[]): [string, string] {
+function names(...settings: readonly SettingDescription[]): [string, string] {
   const flags = settings.filter(({ isKeyOnly }) => !isKeyOnly).map(({ flag }) => `--${flag}`)
   const others = settings.flatMap(({ flag, former = [], keys = [], isKeyOnly }) => {
     const own = isKeyOnly && keys.length === 0 ? [flag] : keys
@@ -122,14 +122,14 @@ function names(...settings: readonly Named[]): [string, string] {
 }
 
 /** Settings of which the same is to be said share a row. */
-function alike(settings: readonly InertSetting[]): string[][] {
+function alike(settings: readonly UnsupportedSetting[]): string[][] {
   return [...new Set(settings.map(reason))].map((text) => {
     return [...names(...settings.filter((setting) => reason(setting) === text)), text]
   })
 }
 
-const reason = ({ about, only = [] }: InertSetting): string =>
-  only.length === 0 ? about : `${about}, unless it is ${quoted(only)}`
+const reason = ({ about, allowedValues = [] }: UnsupportedSetting): string =>
+  allowedValues.length === 0 ? about : `${about}, unless it is ${quoted(allowedValues)}`
 
 function quoted(names: readonly string[]): string {
   return names

@@ -1,7 +1,7 @@
 // What a person at a terminal sees of a server, and that others see what they saw before.
 import { expect, test } from 'vitest'
-import { shortLine } from '../../../../src/cli/commands/server/terminal-log.js'
-import { readyText } from '../../../../src/cli/commands/server.js'
+import { formatTerminalLogLine } from '../../../../src/cli/commands/server/terminal-log.js'
+import { formatReadyMessage } from '../../../../src/cli/commands/server.js'
 import { freePorts } from '../../../support/free-ports.js'
 import { liveRun } from '../../framework/live-run.js'
 
@@ -9,16 +9,18 @@ test('a line of the log in short', () => {
   const ts = new Date(2026, 0, 2, 3, 4, 5).toISOString()
   const line = (level: string) =>
     JSON.stringify({ level, ts, caller: 'x', msg: 'became leader', term: 2, name: 'm\x1b1' })
-  expect(shortLine(line('info'))).toBe('03:04:05 became leader term=2 name=m\\x1b1\n')
-  expect(shortLine(line('info'), 20)).toBe('03:04:05 became lea…\n')
-  expect(shortLine(line('warn'), 20)).toBe('03:04:05 WARN  became leader term=2 name=m\\x1b1\n')
+  expect(formatTerminalLogLine(line('info'))).toBe('03:04:05 became leader term=2 name=m\\x1b1\n')
+  expect(formatTerminalLogLine(line('info'), 20)).toBe('03:04:05 became lea…\n')
+  expect(formatTerminalLogLine(line('warn'), 20)).toBe(
+    '03:04:05 WARN  became leader term=2 name=m\\x1b1\n',
+  )
 })
 
 test('where it is, and where its data are', () => {
-  expect(readyText(['127.0.0.1:2379'], 'default.etcd')).toBe(
+  expect(formatReadyMessage(['127.0.0.1:2379'], 'default.etcd')).toBe(
     'Ready at http://127.0.0.1:2379, data in ./default.etcd, Ctrl-C ends\n',
   )
-  expect(readyText(['https://h:1'], undefined)).toContain('https://h:1, data in memory, ')
+  expect(formatReadyMessage(['https://h:1'], undefined)).toContain('https://h:1, data in memory, ')
 })
 
 test.each([true, false])('a terminal (%s) gets short lines, a pipe JSON', async (isTerminal) => {
@@ -31,7 +33,7 @@ test.each([true, false])('a terminal (%s) gets short lines, a pipe JSON', async 
   const peers = ['--listen-peer-urls', urls[1] ?? '', '--data-dir=']
   const server = liveRun(['server', ...words, ...peers], {}, { isTerminal })
   await server.shows(
-    isTerminal ? /^Ready at .*, data in memory, Ctrl-C ends$/m : /^serving clients/m,
+    isTerminal ? /^Ready at .*, data in memory\. Press Ctrl-C to stop\.$/m : /^serving clients/m,
   )
   server.interrupt()
   expect(await server.code).toBe(0)

@@ -1,6 +1,6 @@
 // What a line of a transaction loses is done as etcdctl does it, and told.
 import { describe, expect, test } from 'vitest'
-import { doubtInCompare, doubtInOperation } from '../../../../src/cli/commands/txn/operation.js'
+import { compareWarning, operationWarning } from '../../../../src/cli/commands/txn/operation.js'
 import { TxnResponse } from '../../../../src/protocol/etcd/gen/rpc.js'
 import { run } from '../../framework/run.js'
 
@@ -12,7 +12,7 @@ test.each([
   ['val("“k”") = "v"', undefined],
   ['nonsense', undefined],
 ])('a comparison: %s', (line, doubt) => {
-  expect(doubtInCompare(line)).toBe(doubt)
+  expect(compareWarning(line)).toBe(doubt)
 })
 
 test.each([
@@ -25,7 +25,7 @@ test.each([
   ['put a “b', ['a', '“b'], 'typographic quotes do not quote; use "'],
   ['get a b', ['a', 'b'], undefined],
 ])('a request: %s', (line, args, doubt) => {
-  expect(doubtInOperation(line, args)).toBe(doubt)
+  expect(operationWarning(line, args)).toBe(doubt)
 })
 
 describe('a file', () => {

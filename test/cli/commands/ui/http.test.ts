@@ -2,7 +2,7 @@
 import { request } from 'node:http'
 import { text } from 'node:stream/consumers'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { opener } from '../../../../src/cli/commands/ui/browser.js'
+import { browserCommand } from '../../../../src/cli/commands/ui/browser.js'
 import { type Embedded, startEmbedded } from '../../../support/embedded.js'
 import { type PageServer, startPageServer } from '../../../support/page-server.js'
 
@@ -102,7 +102,7 @@ test('without --write there is no way to change anything', async () => {
 })
 
 test('a browser is opened where somebody sits in front of one', () => {
-  expect(opener('linux', { DISPLAY: ':0' })).toEqual(['xdg-open'])
-  expect(opener('linux', {})).toBeUndefined()
-  expect(opener('darwin', { SSH_CONNECTION: '10.0.0.1 1 10.0.0.2 22' })).toBeUndefined()
+  expect(browserCommand('linux', { DISPLAY: ':0' })).toEqual(['xdg-open'])
+  expect(browserCommand('linux', {})).toBeUndefined()
+  expect(browserCommand('darwin', { SSH_CONNECTION: '10.0.0.1 1 10.0.0.2 22' })).toBeUndefined()
 })

@@ -35,7 +35,8 @@ test('a watch that is killed again and again handles every change, in order', as
     }
     for (let run = 0; run <= kills; run++) {
       const child = spawn(program, [...first, ...words], {
-        ...{ env, stdio: ['ignore', 'pipe', 'inherit'] },
+        env,
+        stdio: ['ignore', 'pipe', 'inherit'],
       })
       const writing = write(Math.ceil((writes * (run + 1)) / (kills + 1)))
       // Half of the runs die while nobody reads: what they could not print was not handled.

@@ -3,7 +3,7 @@
 import { chmod, lstat, mkdir, readdir, rm, stat, symlink, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { describe, expect, test } from 'vitest'
-import { edited } from '../../../../src/cli/framework/contexts/edit.js'
+import { applyContextEdit } from '../../../../src/cli/framework/contexts/edit.js'
 import { dialled, type WithContexts, withContexts } from './with-contexts.js'
 
 const plain = `# ours
@@ -171,7 +171,7 @@ describe('writing', () => {
 
 describe('an edit', () => {
   const set = (text: string | undefined, fields: Record<string, string | string[] | undefined>) =>
-    edited(text, { kind: 'set', name: 'a', fields }, 'f')
+    applyContextEdit(text, { kind: 'set', name: 'a', fields }, 'f')
 
   test('of nothing makes a file that says what it is', () => {
     expect(

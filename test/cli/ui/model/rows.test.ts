@@ -1,9 +1,9 @@
 // What has changed on a large level: found little by little, and no longer than somebody waits.
 import { expect, test } from 'vitest'
-import { changedRows } from '../../../../src/cli/ui/model/rows.js'
-import { newPair } from '../../../../src/data/keyspace/pairs.js'
+import { streamChangedRows } from '../../../../src/cli/ui/model/rows.js'
+import { createKeyValue } from '../../../../src/data/keyspace/key-values.js'
 import type { Source } from '../../../../src/data/keyspace/source.js'
-import type { Pair } from '../../../../src/protocol/etcd/pair.js'
+import type { KeyValueView } from '../../../../src/protocol/etcd/key-value-view.js'
 import { newManualClock } from '../../../support/manual-clock.js'
 
 /** Ten batches of a hundred keys, each of which takes a second. */
@@ -15,10 +15,10 @@ function slowSource(valueAt: (index: number) => string) {
     async *pairs() {
       for (; seen.batches < 10; seen.batches++) {
         clock.advance(1000)
-        yield Array.from({ length: 100 }, (_, at): Pair => {
+        yield Array.from({ length: 100 }, (_, at): KeyValueView => {
           const index = 100 * seen.batches + at
           const key = Buffer.from(`/a/${String(index).padStart(4, '0')}`)
-          return newPair({ key, value: Buffer.from(valueAt(index)) })
+          return createKeyValue({ key, value: Buffer.from(valueAt(index)) })
         })
       }
     },
@@ -34,8 +34,12 @@ test('few changes among many keys come as they are found, and the others are cou
   const [older, now] = [slowSource(() => 'x'), slowSource((at) => (at % 600 === 50 ? 'y' : 'x'))]
   const told: [lookedAt: number, keys: string[], hasMore: boolean][] = []
   const sources = { older: older.source, now: now.source }
-  for await (const { lookedAt, rows, hasMore } of changedRows(sources, asked, now.clock)) {
-    told.push([lookedAt, rows.map(({ key }) => key), hasMore])
+  for await (const { scannedCount, rows, hasMore } of streamChangedRows(
+    sources,
+    asked,
+    now.clock,
+  )) {
+    told.push([scannedCount, rows.map(({ key }) => key), hasMore])
   }
   expect(told[0]).toEqual([100, ['/a/0050'], true])
   expect(told[5]).toEqual([600, ['/a/0050'], true])
@@ -45,8 +49,8 @@ test('few changes among many keys come as they are found, and the others are cou
 test('whoever goes on ends the reading', async () => {
   const [older, now] = [slowSource(() => 'x'), slowSource(() => 'x')]
   const sources = { older: older.source, now: now.source }
-  for await (const { lookedAt } of changedRows(sources, asked, now.clock)) {
-    if (lookedAt >= 300) break
+  for await (const { scannedCount } of streamChangedRows(sources, asked, now.clock)) {
+    if (scannedCount >= 300) break
   }
   expect(now.seen.batches).toBeLessThan(5)
 })

@@ -4,12 +4,16 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { PassThrough } from 'node:stream'
 import { expect, test } from 'vitest'
-import { loadPaint, noPaint } from '../../../../src/cli/output/ink.js'
-import { needs } from '../../../../src/cli/ui/terminal/needs.js'
-import { beginning, type Size, type State } from '../../../../src/cli/ui/terminal/state.js'
+import { loadPaint, noPaint } from '../../../../src/cli/output/colors.js'
+import { pendingQueries } from '../../../../src/cli/ui/terminal/queries.js'
+import {
+  initialState,
+  type State,
+  type TerminalSize,
+} from '../../../../src/cli/ui/terminal/state.js'
 import { Terminal } from '../../../../src/cli/ui/terminal/terminal.js'
 import { update } from '../../../../src/cli/ui/terminal/update.js'
-import { view } from '../../../../src/cli/ui/terminal/view.js'
+import { renderFrame } from '../../../../src/cli/ui/terminal/view.js'
 import { tsctl } from '../../../conformance/tools.js'
 import { startEmbedded } from '../../../support/embedded.js'
 import { type PageServer, startPageServer } from '../../../support/page-server.js'
@@ -19,7 +23,7 @@ const colorPaint = await loadPaint(true)
 
 const folder = new URL('../../../../fixtures/browse/', import.meta.url)
 
-const sizes: readonly Size[] = [
+const sizes: readonly TerminalSize[] = [
   { columns: 60, rows: 20 },
   { columns: 80, rows: 24 },
   { columns: 120, rows: 40 },
@@ -56,9 +60,9 @@ async function pressed(page: PageServer, before: State, key: string): Promise<St
 
 async function settled(page: PageServer, state: State): Promise<State> {
   let now = state
-  for (let [need] = needs(now); need !== undefined; [need] = needs(now)) {
-    const answer = await page.ask(need.question, need.ask)
-    now = update(now, { what: 'answered', need, answer }) as State
+  for (let [need] = pendingQueries(now); need !== undefined; [need] = pendingQueries(now)) {
+    const answer = await page.ask(need.method, need.params)
+    now = update(now, { what: 'answered', query: need, result: answer }) as State
   }
   return now
 }
@@ -66,7 +70,7 @@ async function settled(page: PageServer, state: State): Promise<State> {
 function textOf(state: State, isColored: boolean): string {
   const shown = new TerminalText(state.size)
   new Terminal(new PassThrough(), (text) => shown.write(text)).draw(
-    view(state, isColored ? colorPaint : noPaint),
+    renderFrame(state, isColored ? colorPaint : noPaint),
   )
   return shown.text()
 }
@@ -81,7 +85,7 @@ test('every screen fits its terminal, with colours and without', async () => {
   const steady = { ...start, name: 'localhost:2379', command: 'tsctl' }
   for (const size of sizes) {
     const shown: string[] = []
-    let state = await settled(page, beginning(steady, size, 0))
+    let state = await settled(page, initialState(steady, size, 0))
     for (const [name, ...typed] of steps) {
       for (const key of typed) state = await pressed(page, state, key)
       const text = textOf(state, false)

@@ -125,8 +125,13 @@ export function browse(
   const callbacks = new Set<(signal: 'SIGTERM') => void>()
   let isSignalDue = false
   const ended = main(['browse', ...words], {
-    ...{ stdin: keyboard, stdout, stderr, env: { ...patience, ...env } },
-    ...{ clock: systemClock, random: systemRandom, files: systemFiles },
+    stdin: keyboard,
+    stdout,
+    stderr,
+    env: { ...patience, ...env },
+    clock: systemClock,
+    random: systemRandom,
+    files: systemFiles,
     onInterrupt(callback) {
       callbacks.add(callback)
       if (isSignalDue) queueMicrotask(() => callback('SIGTERM'))
@@ -151,7 +156,8 @@ export function browse(
       terminal.resize(next)
       Object.assign(stderr, next).emit('resize')
     },
-    ...{ terminal, ended },
+    terminal,
+    ended,
     isRaw: () => isRaw,
     interrupt: () => {
       isSignalDue = callbacks.size === 0

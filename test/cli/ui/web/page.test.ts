@@ -6,7 +6,7 @@ import path from 'node:path'
 import axe from 'axe-core'
 import type { Browser, Page } from 'playwright-core'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
-import type { Row, RowsAsked } from '../../../../src/cli/ui/model/protocol.js'
+import type { Row, RowsParams } from '../../../../src/cli/ui/model/protocol.js'
 import { tsctl } from '../../../conformance/tools.js'
 import { describeWithBrowser, startBrowser } from '../../../support/browser.js'
 import { startCuttingProxy } from '../../../support/cutting-proxy.js'
@@ -320,13 +320,13 @@ describeWithBrowser('the page', () => {
       const { prefixes } = route.request().postDataJSON()
       return route.fulfill({ json: { counts: prefixes.map(() => count) } })
     })
-    const rowAt = (index: number, at?: RowsAsked['at']): Row => {
-      const [value, was] = ['v', 'then'].map((text) => ({ text, isNote: false }))
+    const rowAt = (index: number, at?: RowsParams['at']): Row => {
+      const [value, was] = ['v', 'then'].map((text) => ({ text, isDescription: false }))
       const row = { key: nameAt(index), size: 1, revision, value }
-      return at === undefined ? row : { ...row, was }
+      return at === undefined ? row : { ...row, oldValue: was }
     }
     await page.route('**/ask/rows', (route) => {
-      const asked = route.request().postDataJSON() as RowsAsked
+      const asked = route.request().postDataJSON() as RowsParams
       const { after, until, skip = 0, near } = asked
       const first = after === undefined ? 0 : indexOf(after) + 1
       const skipped = near === undefined ? skip : Math.max(0, indexOf(near) - first - 500)

@@ -1,14 +1,17 @@
 // The parts of the page that compute: the address, the command below it, text of users, areas.
 import { describe, expect, test } from 'vitest'
-import { comparedLines, sidesOf } from '../../../../src/cli/ui/model/compared-lines.js'
-import { laidOut } from '../../../../src/cli/ui/model/json-text.js'
-import { type Looking, sameCommand } from '../../../../src/cli/ui/model/same-command.js'
-import { size, visible } from '../../../../src/cli/ui/model/shown.js'
-import { type Address, addressText, parseAddress } from '../../../../src/cli/ui/web/address.js'
-import { squares } from '../../../../src/cli/ui/web/squares.js'
+import { toDiffLines, toSideBySide } from '../../../../src/cli/ui/model/diff-lines.js'
+import {
+  equivalentCommand,
+  type ViewLocation,
+} from '../../../../src/cli/ui/model/equivalent-command.js'
+import { escapeInvisible, formatSize } from '../../../../src/cli/ui/model/format.js'
+import { indentForEditing } from '../../../../src/cli/ui/model/json-layout.js'
+import { formatRoute, parseRoute, type Route } from '../../../../src/cli/ui/web/route.js'
+import { layOutTreemap } from '../../../../src/cli/ui/web/treemap.js'
 
 describe('an address', () => {
-  test.each<[string, Address]>([
+  test.each<[string, Route]>([
     ['#keys', { view: 'keys', in: '' }],
     ['#keys?in=/app/&key=/app/mode', { view: 'keys', in: '/app/', key: '/app/mode' }],
     ['#keys?key=a%26b%3Dc%20%23', { view: 'keys', in: '', key: 'a&b=c #' }],
@@ -16,19 +19,19 @@ describe('an address', () => {
     ['#space?in=/a/&at=12', { view: 'space', in: '/a/', at: '12' }],
     ['#keys?at=12&only=1', { view: 'keys', in: '', at: '12', isOnlyChanged: true }],
   ])('%s', (text, address) => {
-    expect(parseAddress(text)).toEqual(address)
-    expect(addressText(address)).toBe(text)
+    expect(parseRoute(text)).toEqual(address)
+    expect(formatRoute(address)).toBe(text)
   })
 
   test('that makes no sense shows all keys', () => {
-    expect(parseAddress('#nothing?%&in')).toEqual({ view: 'keys', in: '' })
+    expect(parseRoute('#nothing?%&in')).toEqual({ view: 'keys', in: '' })
   })
 })
 
 describe('the command that shows the same', () => {
   const cluster = { command: 'tsctl --context prod', from: undefined }
   const keys = { view: 'keys', in: '' } as const
-  test.each<[string, Looking]>([
+  test.each<[string, ViewLocation]>([
     ['ls -l', keys],
     ['ls -l /app', { ...keys, in: '/app/' }],
     ['get /app/mode', { ...keys, in: '/app/', key: '/app/mode' }],
@@ -39,20 +42,20 @@ describe('the command that shows the same', () => {
     ['du /app', { ...keys, view: 'space', in: '/app/' }],
     ['auth who-can write /a', { ...keys, view: 'access', who: '/a', may: 'write' }],
   ])('%s', (words, looking) => {
-    expect(sameCommand(looking, cluster)).toBe(`tsctl --context prod ${words}`)
+    expect(equivalentCommand(looking, cluster)).toBe(`tsctl --context prod ${words}`)
   })
 
   test('of a file', () => {
     const file = { command: 'tsctl', from: 'backup.db' }
-    expect(sameCommand({ ...keys, at: '9' }, file)).toBe('tsctl ls -l --from backup.db@9')
+    expect(equivalentCommand({ ...keys, at: '9' }, file)).toBe('tsctl ls -l --from backup.db@9')
     const key = { ...keys, key: 'a', at: '9' }
-    expect(sameCommand(key, file)).toBe('tsctl get a --snapshot backup.db --rev 9')
+    expect(equivalentCommand(key, file)).toBe('tsctl get a --snapshot backup.db --rev 9')
   })
 })
 
 test('what would be invisible, or turn the text around, is seen', () => {
-  expect(visible('a\u202eb\u200bc\x1b[31m')).toBe('a\\u202eb\\u200bc\\x1b[31m')
-  expect(visible('\udcff 😀 <b>ä</b>')).toBe('\\xff 😀 <b>ä</b>')
+  expect(escapeInvisible('a\u202eb\u200bc\x1b[31m')).toBe('a\\u202eb\\u200bc\\x1b[31m')
+  expect(escapeInvisible('\udcff 😀 <b>ä</b>')).toBe('\\xff 😀 <b>ä</b>')
 })
 
 test.each([
@@ -61,12 +64,12 @@ test.each([
   [12_345, '12 kB'],
   [2.14e9, '2.1 GB'],
 ])('%i bytes are %s', (bytes, text) => {
-  expect(size(bytes)).toBe(text)
+  expect(formatSize(bytes)).toBe(text)
 })
 
 test('areas are as large as what they stand for, and fill the room without touching', () => {
   const sizes = [60, 25, 10, 3, 1, 1]
-  const placed = squares(sizes, (one) => one, { width: 400, height: 300 })
+  const placed = layOutTreemap(sizes, (one) => one, { width: 400, height: 300 })
   expect(placed.map(([one]) => one)).toEqual(sizes)
   for (const [one, { x, y, width, height }] of placed) {
     expect(width * height).toBeCloseTo(one * 1200, 5)
@@ -98,16 +101,16 @@ describe('JSON on one line', () => {
 }`
 
   test('is laid out to be edited, and goes back as it was, to the last digit', () => {
-    const found = laidOut(long)
+    const found = indentForEditing(long)
     expect(found?.text).toBe(laid)
-    expect(found?.stored(laid)).toBe(long)
+    expect(found?.toStored(laid)).toBe(long)
     const spaced = '{"a": 1, "b": [2, 3]}'
-    expect(laidOut(spaced)?.stored(laidOut(spaced)?.text ?? '')).toBe(spaced)
+    expect(indentForEditing(spaced)?.toStored(indentForEditing(spaced)?.text ?? '')).toBe(spaced)
   })
 
   test('stays as it is typed when it is none, or has a layout of its own', () => {
-    expect(laidOut(long)?.stored('{"a":')).toBe('{"a":')
-    expect([laid, 'text', '12', '{"a":1}\n'].map(laidOut)).toEqual([
+    expect(indentForEditing(long)?.toStored('{"a":')).toBe('{"a":')
+    expect([laid, 'text', '12', '{"a":1}\n'].map(indentForEditing)).toEqual([
       ...[undefined, undefined, undefined, undefined],
     ])
   })
@@ -121,19 +124,19 @@ test('lines that took the place of others stand beside them, and say what differ
     { mark: '+' as const, text: ' queue: 64' },
     { mark: ' ' as const, text: '}' },
   ]
-  expect(comparedLines(lines).filter((line) => line?.beside)).toEqual([])
-  const found = comparedLines([...lines.slice(0, 7), ...lines.slice(8)])
+  expect(toDiffLines(lines).filter((line) => line?.pairedLine)).toEqual([])
+  const found = toDiffLines([...lines.slice(0, 7), ...lines.slice(8)])
   expect(found.map((line) => line && line.mark + line.text)).toEqual([
     ...[undefined, '  b', '  c', '  d', '- burst: 400,', '+ burst: 1200,', ' }'],
   ])
   const [before, after] = [found[4], found[5]]
-  expect([before?.beside, after?.beside]).toEqual([after, before])
-  expect([before, after].map((line) => line?.text.slice(...(line.part ?? [])))).toEqual([
+  expect([before?.pairedLine, after?.pairedLine]).toEqual([after, before])
+  expect([before, after].map((line) => line?.text.slice(...(line.changedRange ?? [])))).toEqual([
     ...['400', '1200'],
   ])
-  expect(sidesOf(found)[4]).toEqual([before, after])
+  expect(toSideBySide(found)[4]).toEqual([before, after])
   // What has not changed is there to be read.
-  expect(comparedLines(lines.slice(0, 5)).map((line) => line?.text)).toEqual([
+  expect(toDiffLines(lines.slice(0, 5)).map((line) => line?.text)).toEqual([
     ...['{', ' a', ' b', ' c', ' d'],
   ])
 })

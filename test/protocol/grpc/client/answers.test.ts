@@ -1,7 +1,7 @@
 // What our client makes of answers that are not as they should be, and of connections that end.
 import { constants, type ServerHttp2Stream } from 'node:http2'
 import { describe, expect, test } from 'vitest'
-import { frame } from '../../../../src/protocol/grpc/frame.js'
+import { frameMessage } from '../../../../src/protocol/grpc/message-framing.js'
 import { collect, failure, gate, open } from '../ends.js'
 import { answer, bareServer } from '../http2-server.js'
 import { ManualClock } from '../manual-clock.js'
@@ -43,7 +43,7 @@ const cases: Record<string, [(stream: ServerHttp2Stream) => void, number, string
   'no status at all': [
     (s) => {
       s.respond(ok)
-      s.end(frame(hello))
+      s.end(frameMessage(hello))
     },
     13,
     /without a status|NO_ERROR/,
@@ -67,7 +67,7 @@ const cases: Record<string, [(stream: ServerHttp2Stream) => void, number, string
     (s) => {
       s.respond(ok, { waitForTrailers: true })
       s.on('wantTrailers', () => s.sendTrailers({ 'grpc-status': '0' }))
-      s.end(frame(hello).subarray(0, 7))
+      s.end(frameMessage(hello).subarray(0, 7))
     },
     13,
     'unexpected EOF',
@@ -81,7 +81,7 @@ const cases: Record<string, [(stream: ServerHttp2Stream) => void, number, string
     (s) => {
       s.respond(ok, { waitForTrailers: true })
       s.on('wantTrailers', () => s.sendTrailers({ 'grpc-status': '0' }))
-      s.end(Buffer.concat([frame(hello), frame(hello)]))
+      s.end(Buffer.concat([frameMessage(hello), frameMessage(hello)]))
     },
     13,
     'the answer to a unary call holds 2 messages',

@@ -3,7 +3,7 @@
 import type net from 'node:net'
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { frame } from '../../../../src/protocol/grpc/frame.js'
+import { frameMessage } from '../../../../src/protocol/grpc/message-framing.js'
 import type { RpcError } from '../../../../src/protocol/grpc/status.js'
 import { failure, open, rawServer } from '../ends.js'
 import { frameBytes, literals, preface, readFrames } from '../h2/raw-peer.js'
@@ -26,7 +26,7 @@ const goaway = (lastId: number, code: number) => {
 
 /** The parts of a good answer; between any two of them something may go wrong. */
 function answerParts(stream: number): Buffer[] {
-  const message = frame(Buffer.from('fine'))
+  const message = frameMessage(Buffer.from('fine'))
   const head = [[':status', '200'] as const, ['content-type', 'application/grpc'] as const]
   return [
     frameBytes(type.headers, 4, stream, literals(head)),

@@ -12,7 +12,7 @@ import net from 'node:net'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import type { Channel } from '../../../../src/protocol/grpc/client/channel.js'
-import { frame, frames } from '../../../../src/protocol/grpc/frame.js'
+import { frameMessage, frameMessages } from '../../../../src/protocol/grpc/message-framing.js'
 import { openPlainChannel } from '../../../support/open-plain-channel.js'
 
 interface Peer {
@@ -74,7 +74,7 @@ function answer(stream: ServerHttp2Stream, path: string): void {
     stream.on('data', (piece: Buffer) => {
       bytes += piece.length
     })
-    stream.on('end', () => stream.end(frame(Buffer.from(`${bytes}`))))
+    stream.on('end', () => stream.end(frameMessage(Buffer.from(`${bytes}`))))
     return
   }
   stream.pipe(stream)
@@ -130,7 +130,7 @@ async function everyKind(channel: Channel, sizes: readonly number[]): Promise<vo
     stream.end()
     const got: string[] = []
     for await (const message of stream) got.push(String(message))
-    expect(got).toEqual([`${frames(messages).length}`])
+    expect(got).toEqual([`${frameMessages(messages).length}`])
   }
   const chat = async () => {
     const stream = channel.stream('/t.S/Chat')
@@ -236,5 +236,5 @@ test('calls come to one end each, when a server parts again and again at random'
 function answerWith(stream: ServerHttp2Stream, text: string): void {
   stream.respond(ok, { waitForTrailers: true })
   stream.on('wantTrailers', () => stream.sendTrailers({ 'grpc-status': '0' }))
-  stream.end(frame(Buffer.from(text)))
+  stream.end(frameMessage(Buffer.from(text)))
 }

@@ -238,7 +238,7 @@ describe('what ends the connection', () => {
     expect(end.faults).toHaveLength(1)
     expect(end.isDestroyed).toBe(true)
     expect(one.seen.at(-1)).toBe('close undefined')
-    expect(end.connection.hasRoom).toBe(false)
+    expect(end.connection.hasCapacity).toBe(false)
   })
 
   test('a first frame that is not SETTINGS', async () => {
@@ -437,14 +437,14 @@ describe('room for streams', () => {
     const end = await greetedClient()
     await end.says(setting(settingId.streams, 2))
     const [one] = [request(end), request(end)]
-    expect(end.connection.hasRoom).toBe(false)
+    expect(end.connection.hasCapacity).toBe(false)
     expect(end.events).toEqual(['ready'])
     one.stream.writeLast(Buffer.from('x'))
     await end.says(answerHead(1), trailers(1))
     expect(end.events).toEqual(['ready', 'room'])
-    expect(end.connection.hasRoom).toBe(true)
+    expect(end.connection.hasCapacity).toBe(true)
     request(end)
-    expect(end.connection.hasRoom).toBe(false)
+    expect(end.connection.hasCapacity).toBe(false)
     await end.says(setting(settingId.streams, 0))
     expect(end.events).toEqual(['ready', 'room'])
     await end.says(setting(settingId.streams, 10))
@@ -456,12 +456,12 @@ describe('room for streams', () => {
     end.isStuck = true
     const fields = [...requestFields, ['x-long', text(10_000)] as const]
     for (let i = 0; i < 27; i++) request(end, fields)
-    expect(end.connection.hasRoom).toBe(false)
+    expect(end.connection.hasCapacity).toBe(false)
     await end.hears()
-    expect(end.connection.hasRoom).toBe(false)
+    expect(end.connection.hasCapacity).toBe(false)
     end.drain()
     expect(end.events).toEqual(['ready', 'room'])
-    expect(end.connection.hasRoom).toBe(true)
+    expect(end.connection.hasCapacity).toBe(true)
   })
 })
 
@@ -472,7 +472,7 @@ describe('parting', () => {
     await end.says(goaway(3))
     expect([one, two, three].map(({ seen }) => seen)).toEqual([[], [], [`close ${code.refused}`]])
     expect(end.events).toEqual(['ready', 'draining'])
-    expect(end.connection.hasRoom).toBe(false)
+    expect(end.connection.hasCapacity).toBe(false)
     await end.says(goaway(1))
     expect(two.seen).toEqual([`close ${code.refused}`])
     one.stream.writeLast(Buffer.from('x'))
@@ -511,18 +511,18 @@ describe('parting', () => {
     const end = await greetedClient()
     const { stream } = request(end)
     end.connection.drain()
-    expect([end.isDestroyed, end.connection.hasRoom]).toEqual([false, false])
+    expect([end.isDestroyed, end.connection.hasCapacity]).toEqual([false, false])
     stream.reset(code.cancel)
     expect(end.isDestroyed).toBe(true)
     expect(kinds(await end.hears()).at(-1)).toEqual([reset, 1])
   })
 
   test('ids are odd, rise, and are used once: then it parts', async () => {
-    const end = await greetedClient({ lastIdMax: 5 })
+    const end = await greetedClient({ maxStreamId: 5 })
     const ids = [request(end), request(end), request(end)].map(({ stream }) => stream.id)
     expect(ids).toEqual([1, 3, 5])
     expect(end.events).toEqual(['ready', 'draining'])
-    expect(end.connection.hasRoom).toBe(false)
+    expect(end.connection.hasCapacity).toBe(false)
   })
 })
 

@@ -4,7 +4,7 @@ import {
   ClientConnection,
   type ClientConnectionOptions,
 } from '../../../../src/protocol/grpc/h2/client-connection.js'
-import type { ConnectionFault } from '../../../../src/protocol/grpc/h2/frames.js'
+import type { Http2ConnectionError } from '../../../../src/protocol/grpc/h2/frames.js'
 import type { HeaderField } from '../../../../src/protocol/grpc/h2/literals.js'
 import type { Stream } from '../../../../src/protocol/grpc/h2/stream.js'
 import { frameBytes, frameType, headerBlock } from '../../../support/raw-http2.js'
@@ -14,16 +14,16 @@ export type ClientInMemory = ReturnType<typeof clientInMemory>
 
 export function clientInMemory(options: Partial<ClientConnectionOptions> = {}) {
   const events: string[] = []
-  const faults: ConnectionFault[] = []
+  const faults: Http2ConnectionError[] = []
   const wire = new Wire((transport) => {
     return new ClientConnection(transport, {
       streamWindowBytes: 65_535,
       connectionWindowBytes: 65_535,
       onReady: () => events.push('ready'),
-      onRoom: () => events.push('room'),
+      onCapacity: () => events.push('room'),
       onDraining: () => events.push('draining'),
       onGoaway: (code, debug) => events.push(`goaway ${code} ${debug}`),
-      onFault: (fault) => {
+      onConnectionError: (fault) => {
         faults.push(fault)
         events.push('fault')
       },
@@ -60,7 +60,7 @@ export function request(end: ClientInMemory, fields = requestFields) {
 export function followed(stream: Stream): string[] {
   const seen: string[] = []
   stream.reader = {
-    onHead: (headers) => seen.push(`head ${headers[':status']}`),
+    onHeaders: (headers) => seen.push(`head ${headers[':status']}`),
     onData: (piece) => seen.push(`data ${piece}`),
     onTrailers: (headers) => seen.push(`trailers ${headers['grpc-status']}`),
     onEnd: () => seen.push('end'),

@@ -2,7 +2,7 @@
 // and frames and bytes that make no sense, after which the connection goes on or ends.
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { FrameReader, frames } from '../../../../src/protocol/grpc/frame.js'
+import { frameMessages, MessageReader } from '../../../../src/protocol/grpc/message-framing.js'
 import { frameBytes, frameType, headerBlock } from '../../../support/raw-http2.js'
 import {
   answerHead,
@@ -87,10 +87,10 @@ test('an answer is the same in every form, wherever it is cut, and lasts', async
         const { stream, seen } = request(end)
         stream.writeLast(Buffer.from('?'))
         const messages = pieces.map(([size], at) => Buffer.alloc(size, 65 + at))
-        const content = frames(messages)
+        const content = frameMessages(messages)
         const got: Buffer[] = []
         const settings = { side: 'client', maxBytes: 300 } as const
-        const inside = new FrameReader(settings, (message) => got.push(message))
+        const inside = new MessageReader(settings, (message) => got.push(message))
         const { reader } = stream
         if (reader !== undefined) reader.onData = (piece) => void inside.push(piece)
         const head = headerBlock([
@@ -157,8 +157,8 @@ test('whatever comes, the connection goes on or ends, and leaves no stream', asy
       fc.boolean(),
       async (frames, size, isGreeted) => {
         const end = clientInMemory({
-          onRoom: () => {
-            if (end.connection.hasRoom) all.push(request(end).seen)
+          onCapacity: () => {
+            if (end.connection.hasCapacity) all.push(request(end).seen)
           },
         })
         const all: string[][] = []
@@ -171,13 +171,13 @@ test('whatever comes, the connection goes on or ends, and leaves no stream', asy
         const bytes = Buffer.concat([...(isGreeted ? [emptySettings] : []), ...frames])
         for (let at = 0; at < bytes.length; at += size) {
           end.connection.receive(bytes.subarray(at, at + size))
-          void end.connection.hasRoom
+          void end.connection.hasCapacity
         }
         const said = await end.hears()
         const isTold = said.some(({ type }) => type === frameType.goaway)
         if (end.faults.length > 0 && !isTold) throw new Error('a fault without a GOAWAY')
         if (end.faults.length > 0 && !end.isDestroyed) throw new Error('a fault without an end')
-        end.connection.closed()
+        end.connection.onTransportClose()
         for (const seen of all) {
           const closes = seen.filter((what) => what.startsWith('close')).length
           if (closes !== 1) throw new Error(`a stream was closed ${closes} times`)

@@ -229,7 +229,7 @@ describe('what ends a stream alone', () => {
   })
 
   test('calls above the limit are refused, and their headers read all the same', async () => {
-    const end = await greeted({ streamsMax: 1 })
+    const end = await greeted({ maxConcurrentStreams: 1 })
     // The second puts a field into the table, which the third names.
     const indexed = Buffer.concat([head(3).subarray(9), Buffer.from([0x40, 1, 0x78, 1, 0x79])])
     const third = Buffer.concat([head(5).subarray(9), Buffer.from([0x80 | 62])])
@@ -430,7 +430,7 @@ describe('going away', () => {
     end.clock.advance(5000)
     const [last] = await end.hears()
     expect([last?.type, last?.payload.readUInt32BE(0)]).toEqual([goaway, 1])
-    end.connection.closed()
+    end.connection.onTransportClose()
     expect(end.streams[0]?.isClosed).toBe(true)
     expect(end.clock.pendingCount).toBe(0)
   })

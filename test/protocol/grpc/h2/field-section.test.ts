@@ -3,15 +3,15 @@
 import { describe, expect, test } from 'vitest'
 import {
   type FieldSection,
-  requestFault,
-  trailersFault,
+  validateRequestHeaders,
+  validateTrailers,
 } from '../../../../src/protocol/grpc/h2/field-section.js'
 import { HpackDecoder } from '../../../../src/protocol/grpc/h2/hpack-decoder.js'
 import { type Fields, literals, seenByServer } from './raw-peer.js'
 
 function sectionOf(fields: Fields): FieldSection {
   const block = literals(fields)
-  return new HpackDecoder({ listBytesMax: 64 * 1024 }).decode(block, 0, block.length)
+  return new HpackDecoder({ maxHeaderListBytes: 64 * 1024 }).decode(block, 0, block.length)
 }
 
 const method = [':method', 'POST'] as const
@@ -71,11 +71,11 @@ describe('a request is malformed', () => {
     ['that connects to nobody', [[':method', 'CONNECT']], 'CONNECT is to an :authority alone'],
   ]
   test.each(cases)('%s', (_name, fields, fault) => {
-    expect(requestFault(sectionOf(fields))).toBe(fault)
+    expect(validateRequestHeaders(sectionOf(fields))).toBe(fault)
   })
 
   test('with the same from the table, too', () => {
-    const decoder = new HpackDecoder({ listBytesMax: 1000 })
+    const decoder = new HpackDecoder({ maxHeaderListBytes: 1000 })
     const [name, value] = ['keep-alive', 'x']
     const entry = Buffer.concat([
       Buffer.from([0x40, name.length]),
@@ -87,14 +87,14 @@ describe('a request is malformed', () => {
     const indexed = Buffer.concat([first, Buffer.from([0xbe])])
     const twice = Buffer.from([0x83, 0x86, 0x84, 0x84])
     const fault = 'connection-specific header field keep-alive'
-    expect(requestFault(decoder.decode(first, 0, 3))).toBeUndefined()
+    expect(validateRequestHeaders(decoder.decode(first, 0, 3))).toBeUndefined()
     for (const block of [indexed, named]) {
-      expect(requestFault(decoder.decode(block, 0, block.length))).toBe(fault)
+      expect(validateRequestHeaders(decoder.decode(block, 0, block.length))).toBe(fault)
     }
     // Remembered blocks are not judged again, and none the better for it.
     for (const _ of [1, 2]) {
-      expect(requestFault(decoder.decode(indexed, 0, indexed.length))).toBe(fault)
-      expect(requestFault(decoder.decode(twice, 0, 4))).toBe('duplicate :path')
+      expect(validateRequestHeaders(decoder.decode(indexed, 0, indexed.length))).toBe(fault)
+      expect(validateRequestHeaders(decoder.decode(twice, 0, 4))).toBe('duplicate :path')
     }
   })
 })
@@ -111,16 +111,16 @@ describe('a request is fine', () => {
     ['that connects', [[':method', 'CONNECT'], authority]],
     ['with every character that a name may have', [...post, ["!#$%&'*+-.^_`|~09az", 'x']]],
   ])('%s', (_name, fields) => {
-    expect(requestFault(sectionOf(fields))).toBeUndefined()
+    expect(validateRequestHeaders(sectionOf(fields))).toBeUndefined()
   })
 })
 
 test('trailers have no pseudo headers, and otherwise the rules of headers', () => {
-  expect(trailersFault(sectionOf([['a', 'b']]))).toBeUndefined()
-  expect(trailersFault(sectionOf([]))).toBeUndefined()
-  expect(trailersFault(sectionOf([['a', 'b'], path]))).toBe(':path after regular header fields')
-  expect(trailersFault(sectionOf([path]))).toBe('pseudo header fields in trailers')
-  expect(trailersFault(sectionOf([['A', 'b']]))).toBe('invalid header field name "A"')
+  expect(validateTrailers(sectionOf([['a', 'b']]))).toBeUndefined()
+  expect(validateTrailers(sectionOf([]))).toBeUndefined()
+  expect(validateTrailers(sectionOf([['a', 'b'], path]))).toBe(':path after regular header fields')
+  expect(validateTrailers(sectionOf([path]))).toBe('pseudo header fields in trailers')
+  expect(validateTrailers(sectionOf([['A', 'b']]))).toBe('invalid header field name "A"')
 })
 
 describe('fields of one name', () => {

@@ -7,7 +7,8 @@ import { HpackError } from '../../../../src/protocol/grpc/h2/huffman.js'
 
 const listBytesMax = 16 * 1024
 const hex = (text: string): Buffer => Buffer.from(text.replaceAll(' ', ''), 'hex')
-const newDecoder = (tableBytesMax = 4096) => new HpackDecoder({ tableBytesMax, listBytesMax })
+const newDecoder = (tableBytesMax = 4096) =>
+  new HpackDecoder({ maxTableBytes: tableBytesMax, maxHeaderListBytes: listBytesMax })
 const decodeAll = (decoder: HpackDecoder, block: Buffer) => decoder.decode(block, 0, block.length)
 const headersOf = (decoder: HpackDecoder, block: string) => ({
   ...decodeAll(decoder, hex(block)).headers,
@@ -291,7 +292,7 @@ describe('HpackDecoder, of blocks made to cost,', () => {
 
   test('counts a list as SETTINGS_MAX_HEADER_LIST_SIZE does, 32 bytes a field', () => {
     const fields = (count: number) => Buffer.concat(Array(count).fill(hex('0001 61 01 31'))) // 34
-    const decoder = new HpackDecoder({ listBytesMax: 340 })
+    const decoder = new HpackDecoder({ maxHeaderListBytes: 340 })
     expect(decodeAll(decoder, fields(10)).isTooLarge).toBe(false)
     expect(decodeAll(decoder, fields(11)).isTooLarge).toBe(true)
   })

@@ -36,13 +36,13 @@ describe('HpackEncoder', () => {
     expect(encoder.encode([...headers])).toEqual(once)
     encoder.encode(trailers)
     expect(hex(encoder, headers)).toBe('88bf')
-    encoder.limitTable(0)
+    encoder.setMaxTableSize(0)
     expect(hex(encoder, headers)).toBe(`200f10${text('application/grpc')}`.replace('20', '2088'))
   })
 
   test('puts nothing into a table that the client has not', () => {
     const encoder = new HpackEncoder()
-    encoder.limitTable(0)
+    encoder.setMaxTableSize(0)
     const literal = `0f10${text('application/grpc')}`
     expect(hex(encoder, headers)).toBe(`2088${literal}`)
     expect(hex(encoder, headers)).toBe(`88${literal}`)
@@ -51,28 +51,28 @@ describe('HpackEncoder', () => {
   test('begins anew when the client changes its table', () => {
     const encoder = new HpackEncoder()
     encoder.encode(headers)
-    encoder.limitTable(1000)
+    encoder.setMaxTableSize(1000)
     expect(hex(encoder, headers)).toBe(`203fc90788${contentType}`)
     expect(hex(encoder, headers)).toBe('88be')
     // Smaller and back again between two blocks: the client has emptied it all the same.
-    encoder.limitTable(0)
-    encoder.limitTable(1000)
+    encoder.setMaxTableSize(0)
+    encoder.setMaxTableSize(1000)
     expect(hex(encoder, headers)).toBe(`203fc90788${contentType}`)
-    encoder.limitTable(1000)
+    encoder.setMaxTableSize(1000)
     expect(hex(encoder, headers)).toBe('88be')
   })
 
   test('is content with the usual table when the client has a larger one', () => {
     const encoder = new HpackEncoder()
     encoder.encode(headers)
-    encoder.limitTable(65_536)
+    encoder.setMaxTableSize(65_536)
     expect(hex(encoder, headers)).toBe('88be')
   })
 
   test('never pushes anything out of a table', () => {
     const encoder = new HpackEncoder()
     const [status, type] = headers as [HeaderField, HeaderField]
-    encoder.limitTable(60 + 43) // 60 for content-type, 44 for grpc-status
+    encoder.setMaxTableSize(60 + 43) // 60 for content-type, 44 for grpc-status
     expect(hex(encoder, [status, type])).toBe(`203f4888${contentType}`)
     expect(hex(encoder, trailers)).toBe(`00${text('grpc-status')}${text('0')}`)
     expect(hex(encoder, trailers)).toBe(`00${text('grpc-status')}${text('0')}`)

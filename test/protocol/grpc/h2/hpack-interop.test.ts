@@ -100,12 +100,12 @@ describe('what a client of node:http2 sends is read as it was meant,', () => {
         // Twice, so that much of it is in the table.
         const all = [...list, ...list]
         const blocks = await captured(all, bytes)
-        const decoder = new HpackDecoder({ listBytesMax: 2 ** 20 })
+        const decoder = new HpackDecoder({ maxHeaderListBytes: 2 ** 20 })
         const found = blocks.map((block) => decoder.decode(block, 0, block.length))
         expect(found.map(({ headers }) => ({ ...headers }))).toEqual(all.map(sent))
-        expect(found.every(({ fault, isTooLarge }) => fault === undefined && !isTooLarge)).toBe(
-          true,
-        )
+        expect(
+          found.every(({ violation, isTooLarge }) => violation === undefined && !isTooLarge),
+        ).toBe(true)
       }),
       { numRuns: 25 },
     )
@@ -119,7 +119,7 @@ describe('what a client of node:http2 sends is read as it was meant,', () => {
       isSensitive: false,
     }))
     const blocks = await captured(requests, 0)
-    const decoder = new HpackDecoder({ listBytesMax: 1000 })
+    const decoder = new HpackDecoder({ maxHeaderListBytes: 1000 })
     blocks.forEach((block, at) => {
       expect(block.includes('eeee')).toBe(false)
       expect({ ...decoder.decode(block, 0, block.length).headers }).toEqual(
@@ -132,7 +132,7 @@ describe('what a client of node:http2 sends is read as it was meant,', () => {
     const headers = { te: 'trailers', 'grpc-timeout': '29999931u', token: 'Zm9v', a: '\xff\xfe' }
     const [block = Buffer.alloc(0)] = await captured([{ headers, isSensitive: false }], 4096)
     const read = (bytes: Buffer) => {
-      const decoder = new HpackDecoder({ listBytesMax: 10_000 })
+      const decoder = new HpackDecoder({ maxHeaderListBytes: 10_000 })
       try {
         decoder.decode(bytes, 0, bytes.length)
       } catch (error) {
@@ -181,7 +181,7 @@ describe('what we send is read by a client of node:http2 as it was meant,', () =
           if (frame.type === type.settings) {
             for (let at = 0; at < frame.payload.length; at += 6) {
               const isTable = frame.payload.readUInt16BE(at) === settingId.headerTableSize
-              if (isTable) encoder.limitTable(frame.payload.readUInt32BE(at + 2))
+              if (isTable) encoder.setMaxTableSize(frame.payload.readUInt32BE(at + 2))
             }
           }
           if (frame.type !== type.headers) return

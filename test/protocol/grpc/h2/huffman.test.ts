@@ -2,9 +2,9 @@
 // no padding. For all bytes see hpack-interop.test.ts.
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { HpackError, huffmanDecoded } from '../../../../src/protocol/grpc/h2/huffman.js'
+import { decodeHuffman, HpackError } from '../../../../src/protocol/grpc/h2/huffman.js'
 
-const decoded = (bytes: Buffer): string => huffmanDecoded(bytes, 0, bytes.length)
+const decoded = (bytes: Buffer): string => decodeHuffman(bytes, 0, bytes.length)
 
 /** Some codes of RFC 7541 appendix B, by byte; of each length one at least. */
 const codes: Readonly<Record<number, string>> = {
@@ -118,6 +118,6 @@ describe('a Huffman coded string', () => {
 
   test('is read from its place among other bytes', () => {
     const bytes = Buffer.concat([Buffer.from([0xff]), packed(codes[0x26] ?? ''), Buffer.from([0])])
-    expect(huffmanDecoded(bytes, 1, 2)).toBe('&')
+    expect(decodeHuffman(bytes, 1, 2)).toBe('&')
   })
 })

@@ -1,5 +1,5 @@
 // in-memory.ts: the server's end of a connection in a test's hand, and what clients say to it.
-import type { ConnectionFault } from '../../../../src/protocol/grpc/h2/frames.js'
+import type { Http2ConnectionError } from '../../../../src/protocol/grpc/h2/frames.js'
 import {
   ServerConnection,
   type ServerConnectionOptions,
@@ -14,17 +14,17 @@ export type InMemory = ReturnType<typeof inMemory>
 export function inMemory(options: Partial<ServerConnectionOptions> = {}) {
   const clock = new ManualClock()
   const streams: Stream[] = []
-  const faults: ConnectionFault[] = []
+  const faults: Http2ConnectionError[] = []
   const wire = new Wire((transport) => {
     return new ServerConnection(transport, {
-      streamsMax: 100,
+      maxConcurrentStreams: 100,
       streamWindowBytes: 65_535,
       connectionWindowBytes: 65_535,
-      headerListBytesMax: 65_536,
+      maxHeaderListBytes: 65_536,
       clock,
       onStream: (stream) => streams.push(stream),
       onPing: () => end.pings++,
-      onFault: (fault) => faults.push(fault),
+      onConnectionError: (fault) => faults.push(fault),
       ...options,
     })
   })

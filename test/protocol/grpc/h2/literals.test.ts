@@ -4,7 +4,7 @@ import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { HpackDecoder } from '../../../../src/protocol/grpc/h2/hpack-decoder.js'
 import { HpackEncoder } from '../../../../src/protocol/grpc/h2/hpack-encoder.js'
-import { firstHead } from '../../../../src/protocol/grpc/h2/literals.js'
+import { encodeFirstHeaders } from '../../../../src/protocol/grpc/h2/literals.js'
 import { callFields, connectionFields } from '../../../../src/protocol/grpc/header-fields.js'
 
 test('a first head leaves the table as the encoder that goes on from there has it', () => {
@@ -22,9 +22,9 @@ test('a first head leaves the table as the encoder that goes on from there has i
       const fields = [...connection, ...callFields(first, 'agent')]
       const encoder = new HpackEncoder()
       encoder.encode(fields) // what the client says, and nobody sends
-      const decoder = new HpackDecoder({ listBytesMax: 10_000 })
+      const decoder = new HpackDecoder({ maxHeaderListBytes: 10_000 })
       const read = (block: Buffer) => ({ ...decoder.decode(block, 0, block.length).headers })
-      expect(read(firstHead(fields))).toEqual(Object.fromEntries(fields))
+      expect(read(encodeFirstHeaders(fields))).toEqual(Object.fromEntries(fields))
       const next = [...connection, ...callFields(second, 'agent')]
       expect(read(encoder.encode(next))).toEqual(Object.fromEntries(next))
     }),
@@ -32,7 +32,7 @@ test('a first head leaves the table as the encoder that goes on from there has i
 })
 
 test('a value that no header can have is refused', () => {
-  expect(() => firstHead([['token', 'a\nb']])).toThrow(TypeError)
+  expect(() => encodeFirstHeaders([['token', 'a\nb']])).toThrow(TypeError)
 })
 
 const isPrintable = (text: string): boolean => !/[^\x20-\x7e]/.test(text)

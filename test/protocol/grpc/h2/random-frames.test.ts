@@ -46,7 +46,7 @@ test('whatever comes, the connection goes on or ends, and leaves nothing', async
         const isTold = said.some(({ type }) => type === frameType.goaway)
         if (end.faults.length > 0 && !isTold) throw new Error('a fault without a GOAWAY')
         if (end.isEnded && !isTold) throw new Error('an end without a GOAWAY')
-        end.connection.closed()
+        end.connection.onTransportClose()
         if (end.streams.some(({ isClosed }) => !isClosed)) throw new Error('a stream is left')
         if (end.clock.pendingCount > 0) throw new Error('a timer is left')
       },

@@ -1,7 +1,8 @@
 // wire.ts: an end of a connection without a socket: a test says bytes and sees frames.
+
+import type { Transport } from '../../../../src/protocol/grpc/h2/frame-dispatcher.js'
 import { HpackDecoder } from '../../../../src/protocol/grpc/h2/hpack-decoder.js'
-import type { Transport } from '../../../../src/protocol/grpc/h2/link.js'
-import type { SocketEnd } from '../../../../src/protocol/grpc/h2/socket.js'
+import type { SocketEndpoint } from '../../../../src/protocol/grpc/h2/socket.js'
 import type { Stream } from '../../../../src/protocol/grpc/h2/stream.js'
 import { type Frame, frameBytes, frameType } from '../../../support/raw-http2.js'
 
@@ -22,7 +23,7 @@ export const code = {
   calm: 11,
 } as const
 
-export class Wire<Connection extends SocketEnd> implements Transport {
+export class Wire<Connection extends SocketEndpoint> implements Transport {
   readonly connection: Connection
   isEnded = false
   isDestroyed = false
@@ -32,7 +33,7 @@ export class Wire<Connection extends SocketEnd> implements Transport {
   pendingBytes = 0
   writes = 0
   #held: Buffer = Buffer.alloc(0)
-  readonly #decoder = new HpackDecoder({ listBytesMax: 2 ** 20 })
+  readonly #decoder = new HpackDecoder({ maxHeaderListBytes: 2 ** 20 })
 
   constructor(make: (transport: Transport) => Connection) {
     this.connection = make(this)
@@ -71,14 +72,14 @@ export class Wire<Connection extends SocketEnd> implements Transport {
     const bytes = Buffer.concat(pieces)
     this.#held = Buffer.concat([this.#held, bytes])
     if (this.isStuck) this.pendingBytes += bytes.length
-    else if (bytes.length > 16_384) setImmediate(() => this.connection.drained())
+    else if (bytes.length > 16_384) setImmediate(() => this.connection.onTransportDrain())
   }
 
   /** The peer has read everything. */
   drain(): void {
     this.isStuck = false
     this.pendingBytes = 0
-    this.connection.drained()
+    this.connection.onTransportDrain()
   }
 
   pause(): void {

@@ -3,7 +3,7 @@ import { createPrivateKey, generateKeyPairSync } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import path from 'node:path'
 import { expect, test } from 'vitest'
-import { certificatesOf, pemText } from '../../../../src/protocol/grpc/tls/pem.js'
+import { normalizePem, parseCertificates } from '../../../../src/protocol/grpc/tls/pem.js'
 
 const fixture = (name: string): string =>
   readFileSync(path.join(import.meta.dirname, '../../../../fixtures/tls', name), 'latin1')
@@ -29,13 +29,13 @@ test.each<[string, string | Buffer]>([
   ['a body on one line', both.replace(/([^-])\n(?!-)/g, '$1')],
   ['a block that was cut off before it', `${certificate.slice(0, 200)}\n${both}`],
 ])('%s', (_name, file) => {
-  expect(pemText(Buffer.from(file))).toBe(both)
+  expect(normalizePem(Buffer.from(file))).toBe(both)
 })
 
 test('without any block there is nothing', () => {
-  expect(pemText(Buffer.from('no PEM'))).toBe('')
-  expect(pemText(Buffer.from(certificate.slice(0, 300)))).toBe('')
-  expect(pemText(Buffer.alloc(0))).toBe('')
+  expect(normalizePem(Buffer.from('no PEM'))).toBe('')
+  expect(normalizePem(Buffer.from(certificate.slice(0, 300)))).toBe('')
+  expect(normalizePem(Buffer.alloc(0))).toBe('')
 })
 
 test('a key that is encrypted in the old way keeps its header', () => {
@@ -44,12 +44,12 @@ test('a key that is encrypted in the old way keeps its header', () => {
   const cipher = 'aes-128-cbc'
   const text = privateKey.export({ type: 'sec1', format: 'pem', cipher, passphrase }).toString()
   expect(text).toContain('Proc-Type')
-  const read = pemText(Buffer.from(text.replaceAll('\n', '\r\n')))
+  const read = normalizePem(Buffer.from(text.replaceAll('\n', '\r\n')))
   expect(createPrivateKey({ key: read, passphrase }).equals(privateKey)).toBe(true)
 })
 
 test('one malformed certificate spoils a list of them', () => {
-  expect(certificatesOf(key + certificate + fixture('ca.crt'))).toHaveLength(2)
+  expect(parseCertificates(key + certificate + fixture('ca.crt'))).toHaveLength(2)
   const unfit = '-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n'
-  expect(() => certificatesOf(certificate + unfit)).toThrow()
+  expect(() => parseCertificates(certificate + unfit)).toThrow()
 })

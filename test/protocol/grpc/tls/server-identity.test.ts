@@ -93,7 +93,7 @@ test('an authority that runs out while the client lives is trusted no longer', a
   const channel = open(address, { tls: { ca: pem('intermediate') }, clock })
   await channel.unary('/t.S/Echo', Buffer.from('hello'))
   year = 2121
-  server.cutConnections()
+  server.destroyConnections()
   while (channel.peer !== undefined) await new Promise(setImmediate)
   const call = failure(channel.unary('/t.S/Echo', Buffer.from('hello')))
   while (channel.lastConnectError === undefined) await new Promise(setImmediate)

@@ -1,7 +1,7 @@
 // What the other end says before it hangs up is understood whichever OpenSSL Node was built with.
 import { expect, test } from 'vitest'
-import { dialError } from '../../../../src/protocol/grpc/client/dial-error.js'
-import { alertText, tlsAlert } from '../../../../src/protocol/grpc/tls/tls-alert.js'
+import { toDialError } from '../../../../src/protocol/grpc/client/dial-error.js'
+import { alertText, parseTlsAlert } from '../../../../src/protocol/grpc/tls/tls-alert.js'
 
 const address = { host: 'h', port: 1 }
 
@@ -11,12 +11,12 @@ test.each([
   ['ERR_SSL_TLSV13_ALERT_CERTIFICATE_REQUIRED', 'certificateMissing', 'certificate required'],
 ] as const)('%s', (code, fault, text) => {
   const error = Object.assign(new Error('tls'), { code })
-  expect(dialError(address, error, true).fault).toBe(fault)
-  const alert = tlsAlert(error)
+  expect(toDialError(address, error, true).fault).toBe(fault)
+  const alert = parseTlsAlert(error)
   expect(alert && alertText(alert)).toBe(`remote error: tls: ${text}`)
 })
 
 test('other errors are no alerts', () => {
-  expect(tlsAlert({ code: 'ERR_SSL_WRONG_VERSION_NUMBER' })).toBeUndefined()
-  expect(tlsAlert({ code: 'ERR_SSL_X_ALERT_toString' })).toBeUndefined()
+  expect(parseTlsAlert({ code: 'ERR_SSL_WRONG_VERSION_NUMBER' })).toBeUndefined()
+  expect(parseTlsAlert({ code: 'ERR_SSL_X_ALERT_toString' })).toBeUndefined()
 })

@@ -1,0 +1,282 @@
+// parts.ts: what is measured, one function a part. Both sides of a comparison take turns inside
+// one run, so that what else the machine does meets both. Client tools are compared on the bundled
+// server: the same data, the same server, one tool after the other.
+import { execFile } from 'node:child_process'
+import { once } from 'node:events'
+import path from 'node:path'
+import { promisify } from 'node:util'
+import { budgets } from './budgets.js'
+import { compareSamples, type Goal, median, type Print } from './comparison.js'
+import { loadDataset } from './dataset.js'
+import type { LoadKind, LoadResult } from './load.js'
+import {
+  clientEnv,
+  cpuSeconds,
+  etcdctl,
+  measureRun,
+  type Program,
+  runTimeoutMs,
+  startProgram,
+  tsctl,
+} from './processes.js'
+import { baselineServer, bundledServer, etcd, type MeasuredServer, startServer } from './servers.js'
+
+export interface BenchContext {
+  /** Whether etcd and etcdctl are there; parts that compare with nothing else are left out. */
+  hasEtcd: boolean
+  /** A directory for files that goes away at the end. */
+  dir: string
+  /** The bundled server that client tools are measured on. */
+  server: MeasuredServer
+  /** Puts the large data set into it, once. */
+  ensureLargeKeys(): Promise<void>
+  print: Print
+}
+
+const run = promisify(execFile)
+
+const loadSeconds = 2
+const loadRounds = 5
+const inFlight = 128
+const connections = 8
+
+/** Answers a second with 128 calls in flight, and what they cost. Writes are synced on both. */
+export async function benchServerLoad({ print }: BenchContext): Promise<void> {
+  await using ours = await startServer(bundledServer)
+  await using theirs = await startServer(baselineServer())
+  for (const kind of ['put', 'range', 'txn'] as const) {
+    const rounds: { ours: LoadMetrics; theirs: LoadMetrics }[] = []
+    for (const server of [ours, theirs]) await runLoadGenerator(server, kind) // warms both up
+    for (let i = 0; i < loadRounds; i++) {
+      rounds.push({
+        ours: await runLoadGenerator(ours, kind),
+        theirs: await runLoadGenerator(theirs, kind),
+      })
+    }
+    const sides = (metric: (metrics: LoadMetrics) => number) =>
+      [
+        { name: 'tsctl', samples: rounds.map((round) => metric(round.ours)) },
+        { name: theirs.name, samples: rounds.map((round) => metric(round.theirs)) },
+      ] as const
+    const rate = { digits: 0, unit: '/s', goal: budgets.server[kind].rate }
+    const time = { digits: 2, unit: 'ms' }
+    print(compareSamples(`${kind}, ${inFlight} in flight`, ...sides(({ rate }) => rate), rate))
+    print(compareSamples(`${kind} latency, median`, ...sides(({ p50Ms }) => p50Ms), time))
+    print(compareSamples(`${kind} latency, 99 of 100`, ...sides(({ p99Ms }) => p99Ms), time))
+    const cost = { digits: 1, unit: 'us', goal: budgets.server[kind].cost }
+    print(
+      compareSamples(
+        `${kind} processor time of the server`,
+        ...sides(({ costUs }) => costUs),
+        cost,
+      ),
+    )
+    const generatorUtilization = median(
+      rounds.flatMap(({ ours, theirs }) => [
+        ours.generatorUtilization,
+        theirs.generatorUtilization,
+      ]),
+    )
+    print(
+      `  (the load generator itself was busy ${(generatorUtilization * 100).toFixed(0)} % of the time)`,
+    )
+  }
+}
+
+export interface LoadMetrics extends LoadResult {
+  rate: number
+  /** Processor time of the server a call, in microseconds. */
+  costUs: number
+  /** Part of the time that the generator was busy. */
+  generatorUtilization: number
+}
+
+export async function runLoadGenerator(
+  { port, pid }: MeasuredServer,
+  kind: LoadKind,
+): Promise<LoadMetrics> {
+  const generator = path.join(import.meta.dirname, 'load.ts')
+  const args = [port, kind, loadSeconds, inFlight, connections].map(String)
+  const cpuSecondsBefore = cpuSeconds(pid)
+  const { stdout } = await run(process.execPath, ['--import', 'tsx', generator, ...args])
+  const result = JSON.parse(stdout) as LoadResult
+  return {
+    ...result,
+    rate: result.calls / result.seconds,
+    costUs: ((cpuSeconds(pid) - cpuSecondsBefore) * 1e6) / result.calls,
+    generatorUtilization: result.cpuSeconds / result.seconds,
+  }
+}
+
+/** etcd waits for a random time, up to a second, before it elects itself. */
+const startRounds = 15
+
+/** From the spawn of a server with an empty directory to its answer to a put. */
+export async function benchServerStart({ print }: BenchContext): Promise<void> {
+  const ours: number[] = []
+  const theirs: number[] = []
+  for (let i = 0; i < startRounds; i++) {
+    {
+      await using server = await startServer(bundledServer)
+      ours.push(server.startMs)
+    }
+    await using server = await startServer(etcd)
+    theirs.push(server.startMs)
+  }
+  const reportOptions = { digits: 0, unit: 'ms', goal: budgets.serverStart }
+  const sides = [
+    { name: 'tsctl', samples: ours },
+    { name: 'etcd', samples: theirs },
+  ] as const
+  print(compareSamples('server start to first answered put', ...sides, reportOptions))
+}
+
+/** 300,000 keys with values of 200 bytes. */
+export const largeKeys = { prefix: 'bench/large/', count: 300_000, valueBytes: 200 }
+
+/** All of them to a file: time and memory. */
+export async function benchLargeGet({
+  server,
+  dir,
+  ensureLargeKeys,
+  print,
+}: BenchContext): Promise<void> {
+  await ensureLargeKeys()
+  await compareTools('get of 300,000 keys to a file', print, {
+    goals: budgets.largeGet,
+    measure: (program) => {
+      const file = path.join(dir, `${program.name}.txt`)
+      const args = ['get', '--prefix', largeKeys.prefix]
+      return measureRun(program, args, { env: clientEnv(server.port), file })
+    },
+  })
+}
+
+/** The whole database to a file, some 200 MB. */
+export async function benchSnapshotSave({
+  server,
+  dir,
+  ensureLargeKeys,
+  print,
+}: BenchContext): Promise<void> {
+  await ensureLargeKeys()
+  await loadDataset(server.port, { prefix: 'bench/thick/', count: 24_000, valueBytes: 5_000 })
+  await compareTools('snapshot save of 200 MB', print, {
+    goals: budgets.snapshotSave,
+    measure: (program) => {
+      const args = ['snapshot', 'save', path.join(dir, `${program.name}.db`)]
+      return measureRun(program, args, { env: clientEnv(server.port) })
+    },
+  })
+}
+
+/** Single runs differ by a fifth. */
+const processRounds = 7
+
+/** Runs of each tool by turns. */
+export async function compareTools(
+  label: string,
+  print: Print,
+  {
+    goals,
+    theirs: baseline = etcdctl,
+    measure,
+  }: {
+    goals: { wall: Goal; peak?: Goal }
+    theirs?: Program
+    measure(program: Program): ReturnType<typeof measureRun>
+  },
+): Promise<void> {
+  const ours = { walls: [] as number[], peaks: [] as number[] }
+  const theirs = { walls: [] as number[], peaks: [] as number[] }
+  for (let i = 0; i < processRounds; i++) {
+    for (const [side, program] of [[ours, tsctl] as const, [theirs, baseline] as const]) {
+      const { wallMs, peakBytes } = await measure(program)
+      side.walls.push(wallMs)
+      side.peaks.push(peakBytes / 2 ** 20)
+    }
+  }
+  const sides = (metric: 'walls' | 'peaks') =>
+    [
+      { name: 'tsctl', samples: ours[metric] },
+      { name: baseline.name, samples: theirs[metric] },
+    ] as const
+  const wall = { digits: 0, unit: 'ms', goal: goals.wall }
+  print(compareSamples(label, ...sides('walls'), wall))
+  const peak = { digits: 0, unit: 'MiB', goal: goals.peak }
+  print(compareSamples(`${label}: peak memory`, ...sides('peaks'), peak))
+}
+
+const watchedEvents = 200_000
+/** PUT, key, value. */
+const linesPerEvent = 3
+
+/** Events of the past through a pipe: from the spawn to the last line. */
+export async function benchWatch({ server, ensureLargeKeys, print }: BenchContext): Promise<void> {
+  await ensureLargeKeys()
+  const env = clientEnv(server.port)
+  const ours: number[] = []
+  const theirs: number[] = []
+  for (let i = 0; i < processRounds; i++) {
+    ours.push(await timeWatchReplay(tsctl, env))
+    theirs.push(await timeWatchReplay(etcdctl, env))
+  }
+  const sides = [
+    { name: 'tsctl', samples: ours },
+    { name: 'etcdctl', samples: theirs },
+  ] as const
+  const reportOptions = { digits: 0, unit: 'ms', goal: budgets.watch }
+  print(compareSamples('watch of 200,000 events to a pipe', ...sides, reportOptions))
+}
+
+async function timeWatchReplay(program: Program, env: NodeJS.ProcessEnv): Promise<number> {
+  const startMs = performance.now()
+  const args = ['watch', '--prefix', largeKeys.prefix, '--rev=1']
+  const child = startProgram(program, args, { env, stdout: 'pipe' })
+  const exited = once(child, 'exit')
+  const killTimer = setTimeout(() => child.kill('SIGKILL'), runTimeoutMs)
+  let lines = 0
+  for await (const chunk of child.stdout ?? []) {
+    lines += lineCount(chunk as Buffer)
+    if (lines >= watchedEvents * linesPerEvent) break
+  }
+  const wallMs = performance.now() - startMs
+  clearTimeout(killTimer)
+  child.kill('SIGKILL')
+  await exited
+  if (lines < watchedEvents * linesPerEvent) throw new Error(`${program.name} watch ended early`)
+  return wallMs
+}
+
+function lineCount(chunk: Buffer): number {
+  let count = 0
+  for (let offset = chunk.indexOf(10); offset >= 0; offset = chunk.indexOf(10, offset + 1)) count++
+  return count
+}
+
+const putCount = 10_000
+const etcdctlRuns = 200
+
+/** Many puts by one program that holds a connection, against a process for each. */
+export async function benchManyPuts({ server, print }: BenchContext): Promise<void> {
+  const env = clientEnv(server.port)
+  const program = {
+    name: 'tsctl',
+    argv: [process.execPath, path.join(import.meta.dirname, 'puts.mjs')],
+  }
+  const ours = [await measureRun(program, [String(putCount)], { env })]
+  const startMs = performance.now()
+  for (let i = 0; i < etcdctlRuns; i++)
+    await measureRun(etcdctl, ['put', `bench/run/${i}`, 'v'], { env })
+  const theirs = ((performance.now() - startMs) * putCount) / etcdctlRuns
+  print({
+    label: '10,000 puts: one process, one a process',
+    ours: { name: 'tsctl', text: `${((ours[0]?.wallMs ?? 0) / 1000).toFixed(2)} s` },
+    theirs: {
+      name: 'etcdctl',
+      text: `${(theirs / 1000).toFixed(0)} s (scaled from ${etcdctlRuns} runs)`,
+    },
+    ratio: (ours[0]?.wallMs ?? 0) / theirs,
+    goal: { atMost: 1 / 50 },
+  })
+}

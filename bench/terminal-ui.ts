@@ -1,0 +1,82 @@
+// screen.ts: `tsctl browse` above a million keys in one level, in a terminal that util-linux makes:
+// the time to the first keys beside that of `ls`, from a key press to what it changes, and what is
+// sent for one step down.
+import { type ChildProcessByStdio, spawn } from 'node:child_process'
+import { once } from 'node:events'
+import type { Readable, Writable } from 'node:stream'
+import { formatSamples } from './comparison.js'
+import type { BenchContext } from './core-benchmarks.js'
+import { clientEnv, startProgram, tsctl } from './processes.js'
+import { keyCount, startVisitsServer } from './visits.js'
+
+const rounds = 5
+const pressCount = 40
+
+type TerminalProcess = ChildProcessByStdio<Writable, Readable, null>
+
+export async function benchTerminalUi({ dir, print }: BenchContext): Promise<void> {
+  await using server = await startVisitsServer(dir)
+  const env = clientEnv(server.port)
+  print(
+    `${keyCount.toLocaleString('en')} keys in one level, a terminal of 120 columns and 40 lines`,
+  )
+  const [firstKeysMs, lsTimesMs, latenciesMs, sizes]: [number[], number[], number[], number[]] = [
+    [],
+    [],
+    [],
+    [],
+  ]
+  for (let round = 0; round < rounds; round++) {
+    lsTimesMs.push(await timeFirstLsLine(env))
+    const startMs = performance.now()
+    const command = `stty cols 120 rows 40; exec ${tsctl.argv.join(' ')} browse /visits/`
+    const terminal = spawn('script', ['-qec', command, '/dev/null'], {
+      env: { ...env, SHELL: '/bin/sh' },
+      stdio: ['pipe', 'pipe', 'ignore'],
+    })
+    await readUntil(terminal, '0000001')
+    firstKeysMs.push(performance.now() - startMs)
+    await readUntil(terminal, 'History')
+    for (let press = 1; press <= pressCount; press++) {
+      const pressedAtMs = performance.now()
+      terminal.stdin.write('j')
+      const name = `/visits/${String(press).padStart(7, '0')}`
+      const { firstMs, size } = await readUntil(terminal, name)
+      latenciesMs.push(firstMs - pressedAtMs)
+      sizes.push(size)
+    }
+    terminal.stdin.write('q')
+    await once(terminal, 'exit')
+  }
+  const lsText = formatSamples(lsTimesMs, 0, 'ms')
+  print(
+    `first keys on the screen: ${formatSamples(firstKeysMs, 0, 'ms')}; first name of ls: ${lsText}`,
+  )
+  print(
+    `from a key press to its effect: ${formatSamples(latenciesMs, 1, 'ms')}; goal at most 50 ms`,
+  )
+  print(`sent for one step down, value and history included: ${formatSamples(sizes, 0, 'bytes')}`)
+}
+
+async function timeFirstLsLine(env: NodeJS.ProcessEnv): Promise<number> {
+  const startMs = performance.now()
+  const command = startProgram(tsctl, ['ls', '/visits/'], { env, stdout: 'pipe' })
+  if (command.stdout !== null) await once(command.stdout, 'data')
+  const elapsedMs = performance.now() - startMs
+  command.kill()
+  return elapsedMs
+}
+
+/** Reads until the terminal was sent a text; tells when the first piece came, and how much. */
+async function readUntil(
+  { stdout }: TerminalProcess,
+  text: string,
+): Promise<{ firstMs: number; size: number }> {
+  let [output, firstMs] = ['', 0]
+  while (!output.includes(text)) {
+    const [chunk] = await once(stdout, 'data')
+    if (output === '') firstMs = performance.now()
+    output += chunk
+  }
+  return { firstMs, size: Buffer.byteLength(output) }
+}

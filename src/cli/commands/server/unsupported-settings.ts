@@ -1,0 +1,175 @@
+// inert-settings.ts: the settings of etcd that set nothing in this server, with the reason.
+//
+//     ignored    nothing that anybody relies on depends on it, so any text is taken
+//     refused    ignoring it would let somebody in, or split a cluster: only the listed texts pass
+
+export interface UnsupportedSetting {
+  readonly flag: string
+  /** Why it sets nothing. */
+  readonly about: string
+  readonly former?: readonly string[]
+  readonly keys?: readonly string[]
+  readonly isKeyOnly?: boolean
+  readonly isSwitch?: boolean
+  /** Refused, but for these texts and an empty one. */
+  readonly allowedValues?: readonly string[]
+  /** These ask for what is done anyway, so the log does not mention them. */
+  readonly silentValues?: readonly string[]
+  /** What etcd logs when it is given, in the place of words of our own. */
+  readonly warning?: string
+}
+
+type FlagSpec = string | Omit<UnsupportedSetting, 'about'>
+
+const ignoredGroup = (about: string, flags: readonly FlagSpec[]): UnsupportedSetting[] =>
+  flags.map((flag) => ({ about, ...(typeof flag === 'string' ? { flag } : flag) }))
+
+const rejectedGroup = (about: string, flags: readonly FlagSpec[]): UnsupportedSetting[] =>
+  ignoredGroup(about, flags).map((setting) => ({ allowedValues: [], ...setting }))
+
+const booleanFlag = (flag: string) => ({ flag, isSwitch: true })
+/** What etcd tried out under another name first. */
+const formerlyExperimental = (flag: string) => ({ flag, former: [`experimental-${flag}`] })
+const withConfigKey = (flag: string, key: string) => ({ flag, keys: [key] })
+const configKeyOnly = (flag: string) => ({ flag, isKeyOnly: true })
+const discoveryFlag = (name: string, key: string) =>
+  withConfigKey(`discovery-${name}`, `discovery-config.client.${key}`)
+
+export const unsupportedSettings: readonly UnsupportedSetting[] = [
+  ...ignoredGroup('members keep as many files as they need', [
+    {
+      flag: 'max-snapshots',
+      warning: '--max-snapshots is deprecated in 3.6 and will be decommissioned in 3.8.',
+    },
+    'max-wals',
+  ]),
+  ...ignoredGroup('the database is in memory and is written whole', [
+    'backend-batch-interval',
+    'backend-batch-limit',
+    'backend-bbolt-freelist-type',
+    'experimental-backend-bbolt-freelist-type',
+    { ...formerlyExperimental('memory-mlock'), isSwitch: true },
+    { ...formerlyExperimental('txn-mode-write-with-shared-buffer'), isSwitch: true },
+    { ...formerlyExperimental('stop-grpc-service-on-defrag'), isSwitch: true },
+  ]),
+  ...ignoredGroup('ports are never shared, and a free port can be used again at once', [
+    { ...withConfigKey('socket-reuse-port', 'socket-options.reuse-port'), isSwitch: true },
+    { ...withConfigKey('socket-reuse-address', 'socket-options.reuse-address'), isSwitch: true },
+  ]),
+  ...ignoredGroup('connections between members have fixed limits', [
+    'raft-read-timeout',
+    'raft-write-timeout',
+  ]),
+  ...ignoredGroup('a first election does not wait', [booleanFlag('initial-election-tick-advance')]),
+  ...ignoredGroup('a downgrade is checked at once', [formerlyExperimental('downgrade-check-time')]),
+  ...ignoredGroup('a compaction has no pauses to set', [
+    formerlyExperimental('compaction-batch-limit'),
+    formerlyExperimental('compaction-sleep-interval'),
+  ]),
+  ...ignoredGroup('the JSON gateway calls the server without a connection', [
+    withConfigKey('client-cert-file', 'client-transport-security.client-cert-file'),
+    withConfigKey('client-key-file', 'client-transport-security.client-key-file'),
+  ]),
+  ...ignoredGroup('clients may come from any address', [
+    {
+      ...configKeyOnly('client-skip-client-san-verification'),
+      keys: ['client-transport-security.skip-client-san-verification'],
+    },
+  ]),
+  ...ignoredGroup('it is about the runtime of Go', [booleanFlag('enable-pprof')]),
+  ...ignoredGroup('no traces are sent', [
+    {
+      ...formerlyExperimental('enable-distributed-tracing'),
+      isSwitch: true,
+      silentValues: ['false'],
+    },
+    ...['address', 'instance-id', 'service-name', 'sampling-rate'].map((name) => {
+      return formerlyExperimental(`distributed-tracing-${name}`)
+    }),
+  ]),
+  ...ignoredGroup('there is one log for all parts', [
+    { flag: 'logger', silentValues: ['zap'] },
+    'log-package-levels',
+    booleanFlag('debug'),
+  ]),
+
+  // Of several members that look for each other in vain, each would begin a cluster of its own.
+  ...rejectedGroup('each member would start its own cluster', [
+    'discovery',
+    'discovery-proxy',
+    'discovery-srv',
+    'discovery-srv-name',
+    {
+      flag: 'discovery-endpoints',
+      keys: ['discovery-config.client.endpoints', 'discovery-config.endpoints'],
+    },
+    withConfigKey('discovery-token', 'discovery-config.token'),
+  ]),
+  ...ignoredGroup('it means nothing without discovery', [
+    discoveryFlag('dial-timeout', 'dial-timeout'),
+    discoveryFlag('request-timeout', 'request-timeout'),
+    discoveryFlag('keepalive-time', 'keepalive-time'),
+    discoveryFlag('keepalive-timeout', 'keepalive-timeout'),
+    { ...discoveryFlag('insecure-transport', 'secure.insecure-transport'), isSwitch: true },
+    {
+      ...discoveryFlag('insecure-skip-tls-verify', 'secure.insecure-skip-tls-verify'),
+      isSwitch: true,
+    },
+    discoveryFlag('cert', 'secure.cert'),
+    discoveryFlag('key', 'secure.key'),
+    discoveryFlag('cacert', 'secure.cacert'),
+    discoveryFlag('user', 'auth.username'),
+    discoveryFlag('password', 'auth.password'),
+    configKeyOnly('discovery-config.client.secure.server-name'),
+    configKeyOnly('discovery-config.client.auth.token'),
+    configKeyOnly('discovery-config.client.max-request-bytes'),
+    configKeyOnly('discovery-config.client.max-recv-bytes'),
+    'discovery-fallback',
+  ]),
+
+  ...rejectedGroup('this server has no proxy for clients', [
+    { flag: 'proxy', allowedValues: ['off', 'false'] },
+  ]),
+  ...ignoredGroup('there is no proxy to set', [
+    'proxy-failure-wait',
+    'proxy-refresh-interval',
+    'proxy-dial-timeout',
+    'proxy-write-timeout',
+    'proxy-read-timeout',
+  ]),
+  ...ignoredGroup('this server does not have the API of etcd 2', [
+    { ...booleanFlag('enable-v2'), silentValues: ['false'] },
+    {
+      flag: 'v2-deprecation',
+      warning:
+        '--v2-deprecation is deprecated and scheduled for removal in v3.8. ' +
+        'The default value is enforced, ignoring user input.',
+    },
+  ]),
+  ...rejectedGroup('clients of the API of etcd 2 would find no keys', [
+    { flag: 'experimental-enable-v2v3', former: ['enable-v2v3'] },
+  ]),
+  ...ignoredGroup('only a program in Go can set it', [
+    configKeyOnly('grpc-additional-server-options'),
+  ]),
+  ...ignoredGroup(
+    'etcd ignores it, too',
+    [
+      'cluster-active-size',
+      'cluster-remove-delay',
+      'cluster-sync-interval',
+      'config',
+      'force',
+      'max-result-buffer',
+      'max-retry-attempts',
+      'peer-heartbeat-interval',
+      'peer-election-timeout',
+      'retry-interval',
+      'snapshot',
+      'v',
+      'vv',
+      'test.coverprofile',
+      'test.outputdir',
+    ].map(booleanFlag),
+  ),
+]

@@ -1,0 +1,141 @@
+// desk.ts: what every screen of tsctl asks, with the parts that only commands know: how the members
+// are, and what is wrong with them.
+
+import { assessHealth } from '../../../connection/diagnosis/cluster-health.js'
+import type { MemberView } from '../../../connection/diagnosis/cluster-view.js'
+import { otherClusterOf, type SourceSpec } from '../../../data/keyspace/source-spec.js'
+import { tsctlVersion as version } from '../../../protocol/etcd/version.js'
+import type { CommandContext } from '../../framework/command.js'
+import { surveyMembers } from '../../framework/endpoints.js'
+import { openCommandSource, resolveContextName } from '../../framework/sources.js'
+import { contextForCluster } from '../../ui/model/cluster-context.js'
+import type { HealthPoll } from '../../ui/model/health-monitor.js'
+import type { MemberHealth } from '../../ui/model/protocol.js'
+import { createSessionPool, type SessionPool } from '../../ui/model/session-pool.js'
+import { buildStatusRows, type StatusRow, statusColumns } from '../status/rows.js'
+
+/** The value of --from, and how it was typed. */
+export interface FromFlag {
+  readonly spec: SourceSpec
+  readonly text: string
+}
+
+export interface SessionOptions {
+  readonly from: FromFlag | undefined
+  /** A key or a prefix to begin with; empty: all keys. */
+  readonly path: string
+  readonly canWrite: boolean
+}
+
+export async function openSessions(
+  ctx: CommandContext,
+  options: SessionOptions,
+): Promise<SessionPool> {
+  const { path, canWrite, from } = options
+  return createSessionPool({
+    ...(await resolveStartingPoint(ctx, from?.spec)),
+    path,
+    canWrite,
+    version,
+    createHealthPoller,
+    async findings(sourceCtx) {
+      const { runAllChecks } = await import('../doctor.js')
+      const findings = await runAllChecks(sourceCtx)
+      return findings.map(({ step, result, seen, remedy }) => ({ step, result, seen, remedy }))
+    },
+  })
+}
+
+/** Which cluster or file, and at which moment. */
+async function resolveStartingPoint(ctx: CommandContext, from: SourceSpec | undefined) {
+  const spec = await resolveContextName(ctx, from)
+  if (spec === undefined) return { ctx, file: undefined, at: undefined }
+  const { time, revision, ...location } = spec
+  const at = time ?? revision?.toString()
+  if (location.kind === 'cluster') {
+    const otherCluster = otherClusterOf(location)
+    return {
+      ctx: otherCluster ? await contextForCluster(ctx, otherCluster) : ctx,
+      file: undefined,
+      at,
+    }
+  }
+  // A file that is called like this, `@` included, is meant first.
+  const literalPath = `${location.path}@${at}`
+  const isLiteralPath = at !== undefined && (await ctx.files.exists(literalPath))
+  const file = isLiteralPath ? { ...location, path: literalPath } : location
+  // What is not there is no screen.
+  await (await openCommandSource(ctx, isLiteralPath ? file : spec)).close()
+  return { ctx, file, at: isLiteralPath ? undefined : at }
+}
+
+/** Of each member. A screen that waits shows the last answer. */
+const statusTimeoutMs = 1500
+
+/** Remembers the members, for when none is there to tell. */
+function createHealthPoller(ctx: CommandContext): () => Promise<HealthPoll> {
+  let previousReports: readonly MemberView[] | undefined
+  return async () => {
+    const knownMembers = previousReports?.map(({ member }) => member)
+    const reports = await surveyMembers(ctx, {
+      timeoutMs: statusTimeoutMs,
+      fallbackMembers: knownMembers,
+    })
+    const health = summarizeHealth(reports, previousReports)
+    previousReports = reports
+    return health
+  }
+}
+
+/** A busy member is late once in a while. One that is late twice has not answered for seconds. */
+export function summarizeHealth(
+  currentReports: readonly MemberView[],
+  previousReports: readonly MemberView[] = [],
+): HealthPoll {
+  const reports = currentReports.map((view) => {
+    const previousReport = previousReports.find(({ member }) => member.ID === view.member.ID)
+    const isLate = view.isTimedOut === true && previousReport?.isTimedOut !== true
+    return { ...((isLate && previousReport) || view), isTimedOut: isLate }
+  })
+  const timedOutNames = reports
+    .filter(({ isTimedOut }) => isTimedOut)
+    .map(({ member }) => member.name)
+  const { text, isHealthy } = assessHealth(reports)
+  const rows = buildStatusRows(reports)
+  const revisions = reports.map(({ result }) => Number(result?.status.header?.revision ?? 0))
+  const revision = Math.max(0, ...revisions)
+  const hasQuorum = !text.includes('no majority')
+  return {
+    verdict: timedOutNames.length > 0 ? `no answer yet from ${timedOutNames.join(', ')}` : text,
+    state: timedOutNames.length > 0 ? 'worse' : isHealthy ? 'good' : hasQuorum ? 'worse' : 'bad',
+    revision: revision === 0 ? null : revision,
+    members: rows.map(toUiMember),
+  }
+}
+
+/** What `status` says of it, as values. */
+function toUiMember(row: StatusRow): MemberHealth {
+  const columnValue = (name: string) =>
+    statusColumns.find((column) => column.name === name)?.value(row)
+  const text = (name: string) => columnValue(name)?.toString()
+  const number = (name: string) => {
+    const value = columnValue(name)
+    return value === undefined ? undefined : Number(value)
+  }
+  const [url = ''] = row.member.clientURLs
+  const health = (row.result && text('health')) ?? 'healthy'
+  return {
+    name: text('name') ?? '',
+    address: url.replace(/^https?:\/\//, ''),
+    url,
+    role: text('role'),
+    version: text('version'),
+    problem: text('problem'),
+    size: number('dbSize'),
+    inUse: number('dbSizeInUse'),
+    quota: number('quota'),
+    raftLag: number('raftLag'),
+    roundTripMs: row.isTimedOut ? undefined : number('roundTripMs'),
+    warnings: [...(health === 'healthy' ? [] : [health]), ...row.alarms],
+  }
+}

@@ -1,0 +1,377 @@
+// memory.ts: a watch that remembers: it begins with what is there (--initial), goes on behind what
+// was handled in an earlier run (--state), and ends by itself (--count, --timeout).
+//
+// Whoever reads the answers asks for the next one when the last is handled: printed, and its
+// command has ended. Only then is its revision written down. A process that is killed in between
+// handles that one answer again, and never misses one.
+
+import type { Connection, WatchCreate } from '../../../connection/connect.js'
+import { createClusterSource } from '../../../data/keyspace/cluster-source.js'
+import type { Source } from '../../../data/keyspace/source.js'
+import { type Event, Event_EventType } from '../../../protocol/etcd/gen/kv.js'
+import { WatchCreateRequest_FilterType, WatchResponse } from '../../../protocol/etcd/gen/rpc.js'
+import type { KeyValueView } from '../../../protocol/etcd/key-value-view.js'
+import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
+import { type CommandContext, CommandError } from '../../framework/command.js'
+
+/** An answer, and how far the watch is when so many of its events were handled. */
+interface WatchStep {
+  response: WatchResponse
+  /** Undefined: it does not say. */
+  checkpointAfter(count: number, previous: Checkpoint): Checkpoint | undefined
+}
+
+export interface ResumableWatchOptions {
+  initial: boolean
+  /** The file with the last revision that was handled. */
+  state: string | undefined
+  only: 'put' | 'delete' | undefined
+  /** End after so many events. */
+  count: number | undefined
+  timeoutMs: number | undefined
+}
+
+export async function* resumableWatch(
+  ctx: CommandContext,
+  { connection, create }: { connection: Connection; create: WatchCreate },
+  options: ResumableWatchOptions,
+): AsyncGenerator<WatchResponse, void, undefined> {
+  const { only, state, count, timeoutMs } = options
+  const timeoutController = new AbortController()
+  const timer =
+    timeoutMs === undefined
+      ? undefined
+      : ctx.clock.after(timeoutMs, () => timeoutController.abort())
+  const signal = AbortSignal.any([ctx.signal, timeoutController.signal])
+  let remainingCount = count ?? Number.POSITIVE_INFINITY
+  try {
+    const checkpoint = state === undefined ? undefined : await readCheckpoint(ctx, state)
+    const steps = watchSteps(ctx, { connection, create, checkpoint, signal }, options)
+    let previous = checkpoint ?? { revision: 0n, extraEvents: 0 }
+    for await (const { response, checkpointAfter } of steps) {
+      const events = response.events.slice(0, remainingCount)
+      remainingCount -= events.length
+      const isProgress =
+        create.progress_notify === true && response.watch_id !== syntheticWatchIds.reached
+      const shouldYield = events.length > 0 || response.canceled || isProgress
+      if (shouldYield) yield { ...response, events }
+      const nextCheckpoint = checkpointAfter(events.length, previous)
+      if (state !== undefined && nextCheckpoint !== undefined)
+        await writeCheckpoint(ctx, state, nextCheckpoint)
+      previous = nextCheckpoint ?? previous
+      if (remainingCount === 0) return
+    }
+  } finally {
+    timer?.cancel()
+  }
+  if (timeoutController.signal.aborted && count !== undefined) {
+    const eventNoun = only === undefined ? 'changes' : only === 'put' ? 'puts' : 'deletions'
+    throw new CommandError(`only ${count - remainingCount} of ${count} ${eventNoun} came`, {
+      exitCode: 7,
+    })
+  }
+}
+
+interface WatchParams {
+  connection: Connection
+  create: WatchCreate
+  /** In an earlier run. */
+  checkpoint: Checkpoint | undefined
+  signal: AbortSignal
+}
+
+async function* watchSteps(
+  ctx: CommandContext,
+  params: WatchParams,
+  { initial, only, state }: ResumableWatchOptions,
+): AsyncGenerator<WatchStep, void, undefined> {
+  const request: WatchCreate = {
+    ...params.create,
+    // Without them a quiet watch would fall behind what the server has compacted.
+    progress_notify: params.create.progress_notify === true || state !== undefined,
+    ...(only !== undefined && { filters: [filters[only]] }),
+  }
+  const { connection, signal, checkpoint } = params
+  if (checkpoint === undefined && !initial) {
+    for await (const response of connection.watch(request, { signal })) {
+      yield toStep(response)
+      // "Now" is the revision at which the watch was created: whatever comes later is an event.
+      if (response.created) yield toStep(checkpointResponse(response.header?.revision))
+    }
+    return
+  }
+  let position = checkpoint ?? {
+    revision: 0n,
+    extraEvents: 0,
+    list: { since: 0n, after: undefined },
+  }
+  while (true) {
+    if (position.list !== undefined) {
+      const revision =
+        only === 'delete'
+          ? await currentRevision(ctx, params)
+          : yield* listExistingKeys(ctx, params, position)
+      yield toStep(checkpointResponse(String(revision)))
+      position = { revision: BigInt(revision), extraEvents: 0 }
+    }
+    const resumeFailure = yield* resumeWatch(ctx, {
+      ...params,
+      create: request,
+      checkpoint: position,
+    })
+    if (resumeFailure === undefined) return
+    if (!initial) {
+      const problem = `${resumeFailure.reason}; with --initial the watch continues anyway`
+      throw new CommandError(problem, { exitCode: 1 })
+    }
+    ctx.warn(`${resumeFailure.reason}: deletions since are not known\n`)
+    const since = resumeFailure.isRestored ? 0n : position.revision
+    position = { revision: 0n, extraEvents: 0, list: { since, after: undefined } }
+  }
+}
+
+/** Why a watch cannot go on where it was. */
+interface ResumeFailure {
+  reason: string
+  /** Keys may have older values again: what was changed since is not all that is new. */
+  isRestored: boolean
+}
+
+/** Goes on behind what was handled. Returns why it cannot; undefined: the watch has ended. */
+async function* resumeWatch(
+  ctx: CommandContext,
+  params: WatchParams & { checkpoint: Checkpoint },
+): AsyncGenerator<WatchStep, ResumeFailure | undefined, undefined> {
+  const { connection, create, checkpoint, signal } = params
+  const { revision } = checkpoint
+  const startRevision = String(revision + 1n)
+  const clusterRevision = await currentRevision(ctx, params)
+  if (clusterRevision < revision) {
+    const reason = `the cluster was restored: it is at revision ${clusterRevision}, before ${revision}`
+    return { reason, isRestored: true }
+  }
+  let skipCount = checkpoint.extraEvents
+  for await (const response of connection.watch(
+    { ...create, start_revision: startRevision },
+    { signal },
+  )) {
+    if (response.canceled && response.compact_revision !== '0') {
+      const reason = `changes after revision ${revision} were compacted`
+      return { reason, isRestored: await wasRestored(ctx, params) }
+    }
+    const alreadyHandled = response.events
+      .slice(0, skipCount)
+      .filter((event) => revisionOf(event) === startRevision)
+    skipCount -= response.events.length > 0 ? skipCount : 0
+    const events = response.events.slice(alreadyHandled.length)
+    // The answer's own revision may be ahead of events that are still to come.
+    yield toStep(
+      alreadyHandled.length > 0 && events.length === 0
+        ? checkpointResponse(startRevision)
+        : { ...response, events },
+    )
+  }
+  return undefined
+}
+
+/**
+ * Each revision takes an entry of the log, so a revision above the log's index comes from a backup,
+ * as after a restore with --bump-revision.
+ */
+async function wasRestored(
+  ctx: CommandContext,
+  { connection, signal }: WatchParams,
+): Promise<boolean> {
+  const call = { deadlineMs: ctx.globals.commandTimeoutMs, signal }
+  const { header, raftIndex } = await connection.maintenance.status(call)
+  return BigInt(header?.revision ?? '0') > BigInt(raftIndex) + 1n
+}
+
+/** What is there, as puts, from a place in the list on. Returns the revision that it is of. */
+async function* listExistingKeys(
+  ctx: CommandContext,
+  params: WatchParams,
+  { revision: listingRevision, list }: Checkpoint,
+): AsyncGenerator<WatchStep, number, undefined> {
+  const { since = 0n, after } = list ?? {}
+  const { key, range_end: end = Buffer.alloc(0) } = params.create
+  const source = sourceAt(ctx, params, after === undefined ? undefined : Number(listingRevision))
+  const startKey = after === undefined ? key : Buffer.concat([after, Buffer.of(0)])
+  try {
+    // Settles the revision by keys that the user may read.
+    await source.counts([{ key, range_end: end }])
+    const revision = await source.revision()
+    const stepFor = (events: readonly Event[], isLast: boolean): WatchStep => ({
+      response: WatchResponse.fromPartial({
+        watch_id: syntheticWatchIds.initial,
+        events: [...events],
+      }),
+      // They are not in the order of their revisions: the place is that of the key.
+      checkpointAfter(count) {
+        const finalCheckpoint = { revision: BigInt(revision), extraEvents: 0 }
+        const last = events[count - 1]?.kv?.key
+        if (last === undefined) return undefined
+        return isLast && count === events.length
+          ? finalCheckpoint
+          : { ...finalCheckpoint, list: { since, after: last } }
+      },
+    })
+    let pendingEvents: readonly Event[] = []
+    // Behind the only key there is nothing.
+    const ranges =
+      after !== undefined && end.length === 0 ? [] : [{ key: startKey, range_end: end }]
+    for (const range of ranges) {
+      for await (const kvs of source.pairs(range, { detail: 'values' })) {
+        const events = kvs.filter((kv) => BigInt(kv.modRevision) > since).map(toPutEvent)
+        if (events.length === 0) continue
+        if (pendingEvents.length > 0) yield stepFor(pendingEvents, false)
+        pendingEvents = events
+      }
+    }
+    if (pendingEvents.length > 0) yield stepFor(pendingEvents, true)
+    return revision
+  } catch (error) {
+    const { cause } = error as { cause?: unknown }
+    const code = cause instanceof EtcdError ? cause.code : undefined
+    // After a restore the cluster may be behind the revision.
+    const isBehind = code === 'futureRevision'
+    if (after === undefined || !(isBehind || code === 'compacted')) throw error
+    const reason = isBehind ? 'does not exist any more' : 'was compacted'
+    ctx.warn(`revision ${listingRevision} ${reason}: starts again with all existing keys\n`)
+    const list = { since: isBehind ? 0n : since, after: undefined }
+    return yield* listExistingKeys(ctx, params, { revision: 0n, extraEvents: 0, list })
+  }
+}
+
+async function currentRevision(ctx: CommandContext, params: WatchParams): Promise<number> {
+  const { key, range_end: end = Buffer.alloc(0) } = params.create
+  const source = sourceAt(ctx, params, undefined)
+  await source.counts([{ key, range_end: end }])
+  return source.revision()
+}
+
+function sourceAt(ctx: CommandContext, params: WatchParams, revision: number | undefined): Source {
+  const { connection, signal } = params
+  const call = { deadlineMs: ctx.globals.commandTimeoutMs, signal }
+  return createClusterSource(
+    { connection, clock: ctx.clock, call },
+    { name: 'the cluster', revision },
+  )
+}
+
+function toPutEvent({
+  key,
+  value,
+  createRevision,
+  modRevision,
+  version,
+  lease,
+}: KeyValueView): Event {
+  const revisions = { create_revision: String(createRevision), mod_revision: String(modRevision) }
+  const kv = { key, value, ...revisions, version: String(version), lease: String(lease) }
+  return { type: Event_EventType.PUT, kv, prev_kv: undefined }
+}
+
+const toStep = (response: WatchResponse): WatchStep => ({
+  response,
+  checkpointAfter: (count, previous) => checkpointAfterEvents(response, count, previous),
+})
+
+const filters = {
+  put: WatchCreateRequest_FilterType.NODELETE,
+  delete: WatchCreateRequest_FilterType.NOPUT,
+} as const
+
+/** Of answers that no server gives: what was there first, and how far everything is handled. */
+const syntheticWatchIds = { initial: '-2', reached: '-3' } as const
+
+const checkpointResponse = (revision = '0'): WatchResponse =>
+  WatchResponse.fromPartial({ watch_id: syntheticWatchIds.reached, header: { revision } })
+
+const revisionOf = ({ kv }: Event): string => kv?.mod_revision ?? '0'
+
+/** How far the watch is with the first `count` events of an answer of the server. */
+function checkpointAfterEvents(
+  response: WatchResponse,
+  count: number,
+  previous: Checkpoint,
+): Checkpoint | undefined {
+  const { events, created, canceled, watch_id: id, header } = response
+  if (canceled) return undefined
+  const last = events[count - 1]
+  if (last === undefined) {
+    // The answer to a progress request (-1) may overtake events of old servers.
+    const isUpToDate = !created && id !== '-1' && events.length === 0
+    return isUpToDate && header !== undefined
+      ? { revision: BigInt(header.revision), extraEvents: 0 }
+      : undefined
+  }
+  const revision = BigInt(revisionOf(last))
+  const next = events[count]
+  if (next === undefined || revisionOf(next) !== revisionOf(last))
+    return { revision, extraEvents: 0 }
+  const sameRevisionEvents = events
+    .slice(0, count)
+    .filter((event) => revisionOf(event) === revisionOf(last))
+  const earlierCount = previous.revision === revision - 1n ? previous.extraEvents : 0
+  return { revision: revision - 1n, extraEvents: earlierCount + sameRevisionEvents.length }
+}
+
+/** How far a watch is. */
+interface Checkpoint {
+  /** Everything up to this revision, unless there is a list. */
+  revision: bigint
+  /** Of the next revision so many events: --count may end a run between keys of a transaction. */
+  extraEvents: number
+  /** Of what was there at the revision, the keys up to this one. */
+  list?: ListPosition | undefined
+}
+
+interface ListPosition {
+  /** Only keys that were changed after this revision are in the list; 0n: all. */
+  since: bigint
+  /** Undefined: none yet. */
+  after: Buffer | undefined
+}
+
+/**
+ * `1835`; `1835+2` where two events of the next revision were handled, too; `1835/1700/a2V5` in the
+ * list of keys of revision 1835 that were changed after 1700, behind this key in base64.
+ */
+async function readCheckpoint(ctx: CommandContext, file: string): Promise<Checkpoint | undefined> {
+  if (!(await ctx.files.exists(file))) return undefined
+  const text = (await ctx.files.readFile(file)).toString().trim()
+  const [, revision, extraEvents = '0', since, key = ''] =
+    /^(\d{1,19})(?:\+(\d{1,9})|\/(\d{1,19})\/([\w+/]+=*))?$/.exec(text) ?? []
+  if (revision !== undefined) {
+    const after = Buffer.from(key, 'base64')
+    const list = since === undefined ? undefined : { since: BigInt(since), after }
+    return { revision: BigInt(revision), extraEvents: Number(extraEvents), list }
+  }
+  throw new CommandError(`${file} has no revision; was it written by \`watch --state\`?`, {
+    exitCode: 1,
+  })
+}
+
+/** Persisted format: the contents of a `--state` file, which readState() describes. */
+function formatCheckpoint({ revision, extraEvents, list }: Checkpoint): string {
+  if (list?.after !== undefined) return `${revision}/${list.since}/${list.after.toString('base64')}`
+  return extraEvents > 0 ? `${revision}+${extraEvents}` : String(revision)
+}
+
+/** Beside it and renamed, so that a kill leaves the old or the new one. */
+async function writeCheckpoint(
+  { files }: Pick<CommandContext, 'files'>,
+  file: string,
+  checkpoint: Checkpoint,
+): Promise<void> {
+  const tempFile = `${file}.next`
+  await files.remove(tempFile)
+  const handle = await files.open(tempFile, 'create')
+  try {
+    await handle.write([Buffer.from(`${formatCheckpoint(checkpoint)}\n`)], 0)
+  } finally {
+    await handle.close()
+  }
+  await files.rename(tempFile, file)
+}

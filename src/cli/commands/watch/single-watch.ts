@@ -1,0 +1,184 @@
+// one-watch.ts: one watch, of the command line or of a line of `watch -i`: its words, what they ask
+// the server for, what is printed of its answers, and the command that runs for its events.
+
+import type { WatchCreate } from '../../../connection/connect.js'
+import { cancelReason } from '../../../connection/errors.js'
+import { prefixRange } from '../../../connection/key-range.js'
+import type { WatchResponse } from '../../../protocol/etcd/gen/rpc.js'
+import {
+  argToBytes,
+  type CommandContext,
+  decodeHelp,
+  type Environment,
+  goQuote,
+  UsageError,
+} from '../../framework/command.js'
+import { decodeOptions, encryptionConfigFlag } from '../../framework/decode-flags.js'
+import {
+  parseInt64,
+  parseSafeInt,
+  parseShortDurationMs,
+  ValueError,
+} from '../../framework/flag-values.js'
+import type { ArgsDeclaration, FlagsOf } from '../../framework/parse.js'
+import type { ResumableWatchOptions } from './resumable.js'
+
+export type WatchFlags = FlagsOf<typeof declareWatchFlags>
+
+export interface WatchOptions {
+  create: WatchCreate
+  /** Run once for each event; empty: none. */
+  command: readonly string[]
+  resumable: ResumableWatchOptions
+  /** Each event comes with the time at which it was told. */
+  withTime: boolean
+}
+
+/** What the variables say about the keys of every watch that is started. */
+export interface WatchEnvironment {
+  key: string
+  rangeEnd: string
+}
+
+export const declareWatchFlags = (command: ArgsDeclaration) =>
+  command
+    .argument('[key or prefix]')
+    .argument('[range_end]')
+    .argument('[-- command…]')
+    .option('-i, --interactive', 'read watches from standard input', false)
+    .option('--prefix', 'watch all keys that begin with the key', false)
+    .option('--rev <revision>', 'start at this revision instead of now', parseInt64, 0n)
+    .option('--prev-kv', 'also print the previous pair', false)
+    .option('--progress-notify', 'ask the server to report its progress from time to time', false)
+    .option('--decode', decodeHelp, false)
+    .option(...encryptionConfigFlag)
+    .option('--time', 'print the time of each change')
+    .option('--initial', 'start with the existing keys, each as a put', false)
+    .option(
+      '--state <file>',
+      'store the last revision in this file, and continue after it next time',
+    )
+    .option('--only <event>', 'print only this event type: put or delete', parseEventType)
+    .option('--count <events>', 'end after this many events', parseSafeInt)
+    .option(
+      '--timeout <duration>',
+      'end after this time; with --count: exit code 7',
+      parseShortDurationMs,
+    )
+
+function parseEventType(text: string): 'put' | 'delete' {
+  if (text === 'put' || text === 'delete') return text
+  throw new ValueError('must be put or delete')
+}
+
+export function watchEnvironment(env: Environment): WatchEnvironment {
+  const key = env.ETCDCTL_WATCH_KEY ?? ''
+  const rangeEnd = env.ETCDCTL_WATCH_RANGE_END ?? ''
+  if (key === '' && rangeEnd !== '') {
+    const detail = `got ETCDCTL_WATCH_RANGE_END=${goQuote(rangeEnd)}`
+    throw new UsageError(`ETCDCTL_WATCH_KEY is empty but ${detail}`)
+  }
+  return { key, rangeEnd }
+}
+
+export interface WatchArgs {
+  args: readonly string[]
+  /** As CommandLine has it. */
+  beforeSeparator: number | undefined
+}
+
+/** Throws a RangeProblem where -i goes on with the next line. */
+export function watchOptions(
+  flags: WatchFlags,
+  { args, beforeSeparator }: WatchArgs,
+  environment: WatchEnvironment,
+): WatchOptions {
+  const { prefix, rev, prevKv, progressNotify } = flags
+  decodeOptions(flags) // the format follows them
+  if (beforeSeparator !== undefined && beforeSeparator === args.length) {
+    throw new UsageError('bad number of arguments (found separator --, but no commands)')
+  }
+  const keyArgs = args.slice(0, beforeSeparator)
+  if (environment.key !== '' && keyArgs.length > 0) {
+    throw new UsageError('bad number of arguments (found conflicting environment key)')
+  }
+  const [key, ...otherKeys] = environment.key === '' ? keyArgs : environmentKeys(environment)
+  if (key === undefined) {
+    throw new (beforeSeparator === undefined ? UsageError : WatchRangeError)(
+      'bad number of arguments',
+    )
+  }
+  // Two words are a range; with more than two etcdctl looks at the first only.
+  const rangeEnd = otherKeys.length === 1 ? otherKeys[0] : undefined
+  if (prefix && rangeEnd !== undefined) {
+    throw new WatchRangeError('`range_end` and `--prefix` are mutually exclusive')
+  }
+  const create = {
+    ...(prefix
+      ? prefixRange(argToBytes(key))
+      : { key: argToBytes(key), range_end: argToBytes(rangeEnd ?? '') }),
+    start_revision: rev.toString(),
+    prev_kv: prevKv,
+    progress_notify: progressNotify,
+  }
+  const { initial = false, state, only, count: eventCount, timeout: timeoutMs } = flags
+  if (rev !== 0n && (initial || state !== undefined)) {
+    throw new UsageError(
+      '--rev cannot be used with --initial or --state, which also set the first revision',
+    )
+  }
+  return {
+    create,
+    command: beforeSeparator === undefined ? [] : args.slice(beforeSeparator),
+    resumable: { initial, state, only, count: eventCount, timeoutMs },
+    withTime: flags.time === true,
+  }
+}
+
+/** Keys and flags that do not go together. */
+export class WatchRangeError extends UsageError {}
+
+const environmentKeys = ({ key, rangeEnd }: WatchEnvironment): string[] =>
+  rangeEnd === '' ? [key] : [key, rangeEnd]
+
+interface FollowOptions {
+  command: readonly string[]
+  onResponse?: (watchResponse: WatchResponse) => void
+  /** Whether events have what was there before them; left out where watches differ in that. */
+  withPrevious?: boolean
+  withTime?: boolean
+}
+
+/** Prints a watch, or runs the command for each event. Returns whether the server ended it. */
+export async function followWatch(
+  ctx: CommandContext,
+  watch: AsyncIterable<WatchResponse>,
+  { command, onResponse, withPrevious, withTime = false }: FollowOptions,
+): Promise<{ isCanceled: boolean }> {
+  let isCanceled = false
+  for await (const watchResponse of watch) {
+    isCanceled ||= watchResponse.canceled
+    onResponse?.(watchResponse)
+    if (watchResponse.created && !watchResponse.canceled) continue
+    if (watchResponse.canceled) ctx.warn(`watch was canceled (${cancelReason(watchResponse)})\n`)
+    const response = toPrintableResponse(watchResponse)
+    const time = withTime ? { time: await formatReceiveTime(ctx.clock.wall()) } : {}
+    await ctx.printLines({ kind: 'watch', response, withPrevious, ...time })
+    if (command.length > 0 && watchResponse.events.length > 0) {
+      const { runForEvents } = await import('./exec.js')
+      await runForEvents(ctx, command, watchResponse)
+    }
+  }
+  return { isCanceled }
+}
+
+async function formatReceiveTime(at: number): Promise<{ at: number; text: string }> {
+  const { formatLocalTime } = await import('../../../data/keyspace/time-spec.js')
+  return { at, text: formatLocalTime(at) }
+}
+
+/** A refused watch is shown without what the refusal says about the store. */
+function toPrintableResponse(watchResponse: WatchResponse): WatchResponse {
+  if (!watchResponse.created) return watchResponse
+  return { ...watchResponse, header: undefined, created: false, cancel_reason: '' }
+}

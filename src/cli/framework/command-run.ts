@@ -1,0 +1,394 @@
+// run.ts: the real CommandContext of one run: connections that are dialled late and closed at
+// the end, the format that --write-out names, the streams of the process. What the process gives
+// comes in as an argument, so that a test can run every command in its own process.
+
+import type { Readable } from 'node:stream'
+import type { Connection, ConnectOptions, connect } from '../../connection/connect.js'
+import type { OtherCluster } from '../../data/keyspace/source-spec.js'
+import type { Bucket } from '../../data/s3/bucket.js'
+import { withBuckets } from '../../data/s3/location.js'
+import type { OutputStream } from '../../platform/descriptor-output.js'
+import type { Files } from '../../platform/files.js'
+import { allowManyListeners } from '../../platform/listener-limit.js'
+import { loadPaint } from '../output/colors.js'
+import {
+  type Format,
+  type FormatSettings,
+  hasColumns,
+  isRowFormat,
+  type Output,
+} from '../output/result.js'
+import type { CommandContext, HostDeps } from './command.js'
+import { resolveConnectOptions } from './connect-options.js'
+import type { ContextGetter } from './contexts/current.js'
+import type { DecodeFlags } from './decode-flags.js'
+import type { SrvRecord } from './discovery.js'
+import { type FastPathResult, withFastPathResult } from './fast-path-result.js'
+import type { GlobalOptions } from './global-flags.js'
+import type { OutputWriter } from './output-writer.js'
+import type { ParsedArgs } from './parse.js'
+import type { ProgramName } from './program.js'
+import { formatDebugSettings, resolveSettings } from './settings.js'
+
+/** What a run may touch of the process that it is in. Tests give streams in memory. */
+export interface Io extends HostDeps {
+  readonly stdin: Readable & { readonly isTTY?: boolean; setRawMode?(isRaw: boolean): unknown }
+  /** Standard input for whoever reads nothing but bytes, where `stdin` takes longer to open. */
+  input?(): AsyncIterable<Uint8Array> | undefined
+  readonly stdout: OutputStream
+  readonly stderr: NodeJS.WritableStream & {
+    readonly isTTY?: boolean
+    readonly columns?: number
+    readonly writableLength?: number
+  }
+  /** Whoever reads standard output reads standard error in the same place. */
+  readonly isOneOutput?: boolean
+  /** `tsctl`, unless the process was started under the name of one of etcd's tools. */
+  readonly program?: ProgramName
+  /** Keeps the process alive while it only waits, until the answer is called. */
+  stayAwake(): () => void
+  /**
+   * The process ends with the run, so that its connections need no closing: the kernel is faster,
+   * and to the server it looks the same.
+   */
+  readonly leavesConnections?: boolean
+  /** The result of the command's request, if the fast path has already sent it. */
+  readonly fastPathResult?: FastPathResult | undefined
+  /** Stands in for DNS in a test. */
+  resolveSrv?(name: string): Promise<readonly SrvRecord[]>
+  /** Stands in for the real connection in a test. */
+  readonly connect?: typeof connect
+}
+
+/** Where output goes, shared with main. */
+export interface OutputState {
+  /** To standard output, or to a pager. */
+  writer: OutputWriter
+  isPaged?: boolean
+  warn(text: string): void
+  /** Whether --debug is on; known once a command has asked for the global flags. */
+  isDebug: boolean
+  /** What --color says, likewise. */
+  color?: GlobalOptions['color']
+  /** Why the command failed, and what helps: lines for a person. */
+  explanation?: string
+}
+
+export interface CommandRun {
+  readonly context: CommandContext
+  /** Prints what stands below all results. For a run that has succeeded. */
+  finish(): Promise<void>
+  close(): Promise<void>
+}
+
+export function createCommandRun(
+  parsed: ParsedArgs,
+  io: Io,
+  { writing: output, context: getCurrentContext }: { writing: OutputState; context: ContextGetter },
+): CommandRun {
+  const { env, clock, random, lookup, onInterrupt } = io
+  const { writer, warn } = output
+  const abortController = new AbortController()
+  // Every call that is under way listens, and there may be any number of those.
+  allowManyListeners(abortController.signal)
+  writer.closed.addEventListener('abort', () => abortController.abort())
+  const openConnections = new Set<Promise<Connection>>()
+  let stopCatching: (() => void) | undefined
+  let isStdinUsed = false
+
+  // Late, because commands without a connection do not look at variables and formats at all.
+  const settingsInput = { parsed, env }
+  const resolvedSettings = once(() => {
+    const resolved = resolveSettings(settingsInput, getCurrentContext())
+    output.isDebug = resolved.options.debug
+    output.color = resolved.options.color
+    if (resolved.options.debug) warn(formatDebugSettings(parsed, resolved, env))
+    return resolved
+  })
+  const globals = (): GlobalOptions => resolvedSettings().options
+  const bucket = async (name: string, endpoint?: string): Promise<Bucket> => {
+    const { openBucket } = await import('../../data/s3/bucket.js')
+    const { loadBucketSettings } = await import('../../data/s3/settings.js')
+    const { s3Endpoint } = globals()
+    const url = parsed.explicitFlags.has('s3-endpoint') ? s3Endpoint : endpoint || s3Endpoint
+    const endpointEnv = url === '' ? {} : { AWS_ENDPOINT_URL_S3: url }
+    const bucketDeps = { files: io.files, clock, random, env: { ...env, ...endpointEnv } }
+    return openBucket(name, await loadBucketSettings(bucketDeps))
+  }
+  const loadBucketFiles = once(async (): Promise<Files> => {
+    const { BucketFiles } = await import('../../data/s3/files.js')
+    return new BucketFiles({ files: io.files, random, bucket })
+  })
+  const files = withBuckets(io.files, loadBucketFiles)
+  const stdin = (): Io['stdin'] => {
+    isStdinUsed = true
+    return io.stdin
+  }
+  // An answer to a prompt may have been read already, and more with it.
+  const input = () => (isStdinUsed ? undefined : io.input?.()) ?? stdin()
+  const writeToStderr = async (text: string): Promise<void> => warn(text)
+  const promptPassword = async (prompt?: string): Promise<string> => {
+    const { promptPassword: readPassword } = await import('./prompt.js')
+    // A pager would show it too late, and take the answer.
+    const write = output.isPaged ? writeToStderr : writer.write
+    const runPrompt = (): Promise<string> =>
+      readPassword(prompt, { stdin: stdin(), write, onInterrupt })
+    return context.withTerminalReleased === undefined
+      ? runPrompt()
+      : context.withTerminalReleased(runPrompt)
+  }
+  const connectDeps = { password: promptPassword, resolveSrv: io.resolveSrv ?? resolveSrv, warn }
+  const defaultConnectOptions = once(async (): Promise<ConnectOptions> => {
+    if (resolvedSettings().context === undefined)
+      return resolveConnectOptions(globals(), connectDeps)
+    const { contextConnectOptions } = await import('./other-cluster.js')
+    return contextConnectOptions(resolvedSettings(), { ...connectDeps, env })
+  })
+  const formatSettings = once(() => resolveFormatSettings(parsed, globals(), io))
+  const paint = once(() => loadPaint(isTsctl(io) && shouldUseColor(globals(), io)))
+  let pendingFormat: Promise<Format> | undefined
+  const format = (): Promise<Format> => {
+    pendingFormat ??= formatSettings().then(async (options) => {
+      return (await import('../output/format.js')).loadFormat(globals().writeOut, options)
+    })
+    return pendingFormat
+  }
+
+  /** Of the cluster that the flags name: a token of one is none of another. */
+  const sharedLogin = {}
+  /** Only the first connection receives the result of the fast path. */
+  let { fastPathResult } = io
+  async function open(
+    overrides: Partial<ConnectOptions>,
+    getOptions: () => Promise<ConnectOptions> = defaultConnectOptions,
+  ): Promise<Connection> {
+    await format()
+    const options = { ...(await getOptions()), ...overrides }
+    const result = fastPathResult
+    fastPathResult = undefined
+    const dial = io.connect ?? (await import('../../connection/connect.js')).connect
+    const pendingConnection = dial(options, {
+      clock,
+      random,
+      env,
+      lookup,
+      wrapChannel: result && ((channel) => withFastPathResult(channel, result)),
+      // Who comes as somebody else goes elsewhere, as make-mirror does.
+      sharedLogin:
+        getOptions === defaultConnectOptions && !('user' in overrides) ? sharedLogin : undefined,
+      signal: abortController.signal,
+    })
+    openConnections.add(pendingConnection)
+    try {
+      const connection = await pendingConnection
+      const { close } = connection
+      // A command that goes on for days may open and close any number of them.
+      return Object.assign(connection, {
+        close() {
+          openConnections.delete(pendingConnection)
+          return close()
+        },
+      })
+    } catch (error) {
+      openConnections.delete(pendingConnection)
+      throw error
+    }
+  }
+  const sharedConnection = once(() => open({}))
+
+  const otherConnections = new Map<string, Promise<Connection>>()
+  const otherClusterOptions = new Map<string, Promise<ConnectOptions>>()
+  function connectToOther(
+    cluster: OtherCluster,
+    overrides?: Partial<ConnectOptions>,
+  ): Promise<Connection> {
+    const cacheKey = JSON.stringify(cluster)
+    const getOptions = (): Promise<ConnectOptions> => {
+      const options = otherClusterOptions.get(cacheKey) ?? resolveOtherOptions(cluster)
+      otherClusterOptions.set(cacheKey, options)
+      return options
+    }
+    if (overrides !== undefined) return open(overrides, getOptions)
+    const connection = otherConnections.get(cacheKey) ?? open({}, getOptions)
+    otherConnections.set(cacheKey, connection)
+    return connection
+  }
+  async function resolveOtherOptions(cluster: OtherCluster): Promise<ConnectOptions> {
+    // Without a context the flags are for that cluster, too, and a password is asked for once.
+    const usesGlobalFlags = 'endpoints' in cluster && resolvedSettings().context === undefined
+    if (usesGlobalFlags) return { ...(await defaultConnectOptions()), ...cluster }
+    const { otherClusterConnectOptions } = await import('./other-cluster.js')
+    return otherClusterConnectOptions(cluster, settingsInput, connectDeps)
+  }
+
+  async function writeOutput({ stdout, stderr }: Output, write = writer.write): Promise<void> {
+    if (stderr) warn(stderr)
+    await write(stdout)
+  }
+
+  const context: CommandContext = {
+    connect: (overrides) => (overrides === undefined ? sharedConnection() : open(overrides)),
+    connectTo: connectToOther,
+    async endpoints() {
+      const { discoverySrv, endpoints } = globals()
+      return discoverySrv === '' ? endpoints : (await defaultConnectOptions()).endpoints
+    },
+    bucket,
+    async hasContext(name) {
+      return (await import('./other-cluster.js')).hasContext(name, env)
+    },
+    commandBudget() {
+      const end = clock.now() + globals().commandTimeoutMs
+      return () => ({ deadlineMs: Math.max(0, end - clock.now()) })
+    },
+    print: async (result) => writeOutput((await format()).print(result)),
+    async printLines(result) {
+      const { writeOut } = globals()
+      const hasLines = writeOut === 'simple' || isRowFormat(writeOut)
+      const write = hasLines ? writer.writeLines : writer.writeThrough
+      await writeOutput((await format()).print(result), write)
+    },
+    async printRange(messages, options) {
+      const printer = (await format()).range(options)
+      for await (const message of messages) {
+        for (const chunk of printer.add(message)) await writer.writeThrough(chunk)
+      }
+      for (const chunk of printer.end()) await writer.writeThrough(chunk)
+    },
+    async printRows(columns, batches, simple) {
+      const { formatRowList } = await import('../output/row-list.js')
+      const list = { columns, batches, simple }
+      for await (const chunk of formatRowList(list, globals().writeOut, await formatSettings())) {
+        await writer.writeThrough(chunk)
+      }
+    },
+    write: writer.write,
+    warn,
+    readStdin: async () => Buffer.concat(await readChunks(input())),
+    promptPassword,
+    get isInteractive() {
+      return io.stdin.isTTY === true && io.stdout.isTTY === true && io.stderr.isTTY === true
+    },
+    get width() {
+      return terminalWidth(io)
+    },
+    loadPaint: paint,
+    get isOneOutput() {
+      return io.isOneOutput ?? false
+    },
+    async confirm(question) {
+      const { promptYesNo } = await import('./prompt.js')
+      return promptYesNo(question, { stdin: stdin(), write: writeToStderr, onInterrupt })
+    },
+    get input() {
+      return input()
+    },
+    get stdin() {
+      return stdin()
+    },
+    get stderr() {
+      return io.stderr
+    },
+    signal: abortController.signal,
+    catchInterrupts() {
+      stopCatching ??= onInterrupt(() => {
+        stopCatching?.() // a second Ctrl-C ends the process, whatever the command is doing
+        abortController.abort()
+      })
+    },
+    env,
+    clock,
+    random,
+    files,
+    lookup,
+    onInterrupt,
+    get globals() {
+      return globals()
+    },
+    get settings() {
+      return resolvedSettings()
+    },
+    program: io.program ?? 'tsctl',
+  }
+
+  async function finish(): Promise<void> {
+    const { end } = (await pendingFormat) ?? {}
+    if (end !== undefined) await writeOutput(end())
+  }
+
+  async function close(): Promise<void> {
+    stopCatching?.()
+    if (isStdinUsed) io.stdin.destroy()
+    if (io.leavesConnections) return
+    for (const connection of await Promise.allSettled(openConnections)) {
+      if (connection.status === 'fulfilled') await connection.value.close()
+    }
+  }
+
+  return { context, finish, close }
+}
+
+const resolveSrv = async (name: string): Promise<readonly SrvRecord[]> =>
+  (await import('node:dns/promises')).resolveSrv(name)
+
+/** The function's answer, asked for once. */
+function once<T>(compute: () => T): () => T {
+  let cached: { value: T } | undefined
+  return () => {
+    cached ??= { value: compute() }
+    return cached.value
+  }
+}
+
+async function resolveFormatSettings(
+  { explicitFlags, values }: ParsedArgs,
+  globals: GlobalOptions,
+  io: Io,
+): Promise<FormatSettings> {
+  const { hex, tableStyle, writeOut } = globals
+  // The flag is refused where there are no columns; its variable may be there for other commands.
+  const columns = explicitFlags.has('columns') || hasColumns(writeOut) ? globals.columns : []
+  const isTerminal = io.stdout.isTTY === true
+  const color = shouldUseColor(globals, io)
+  const paint = await loadPaint(color && isTsctl(io))
+  const settings = { hex, tableStyle, columns, isTerminal, color, width: terminalWidth(io), paint }
+  if (values.decode !== true) return settings
+  const { decodeOptions, loadDecoding } = await import('./decode-flags.js')
+  const decoding = await loadDecoding(io.files, decodeOptions(values as DecodeFlags))
+  return { ...settings, ...(decoding && { decode: decoding.decode, decodedText: decoding.text }) }
+}
+
+/** Of the terminal that output is to fit; undefined: nobody looks, or it is to be etcdctl's. */
+function terminalWidth(io: Io): number | undefined {
+  if (io.stdout.isTTY !== true || !isTsctl(io)) return undefined
+  // A terminal without a size has 0 columns.
+  return io.stdout.columns || io.stderr.columns || undefined
+}
+
+/** Under other names everything is as it is with those tools. */
+const isTsctl = ({ program = 'tsctl' }: Io): boolean => program === 'tsctl'
+
+/** An error as a person at a terminal sees it. */
+export async function colorizeError(
+  text: string,
+  { env }: Io,
+  { color }: OutputState,
+): Promise<string> {
+  const hasColors = color !== 'never' && !env.NO_COLOR && (env.TERM ?? 'dumb') !== 'dumb'
+  const paint = await loadPaint(hasColors)
+  return text.replace(/^Error:/gm, (prefix) => paint('bad', prefix))
+}
+
+/** The flag decides; else the customary variables; else whether a person is looking. */
+function shouldUseColor({ color }: GlobalOptions, { env, stdout }: Io): boolean {
+  if (color !== 'auto') return color === 'always'
+  if (env.NO_COLOR) return false
+  if (env.FORCE_COLOR) return env.FORCE_COLOR !== '0'
+  return stdout.isTTY === true && env.TERM !== 'dumb'
+}
+
+async function readChunks(stream: AsyncIterable<Uint8Array>): Promise<Buffer[]> {
+  const chunks: Buffer[] = []
+  for await (const chunk of stream) chunks.push(Buffer.from(chunk))
+  return chunks
+}

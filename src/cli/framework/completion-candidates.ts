@@ -1,0 +1,160 @@
+// completion-offers.ts: what may stand for the last word of a line. Words and flags come from the
+// declaration that the parser and help read, so that nothing is offered that does not exist.
+import { Command } from 'commander'
+import { globalFlags } from './global-flags.js'
+import type { Flag } from './parse.js'
+import { declareProgramFlags, type ProgramName } from './program.js'
+import { type CommandEntry, type ResolvedCommand, resolveCommand } from './resolve-command.js'
+
+export interface Candidate {
+  readonly value: string
+  readonly description?: string
+}
+
+/** What has to be looked up: names of contexts, of keys, of members; contexts or files. */
+export type CandidateLookup = 'contexts' | 'keys' | 'members' | 'sources'
+
+export interface Completions {
+  /** `--write-out=` where its value is typed behind it. */
+  readonly flagPrefix: string
+  readonly candidates: readonly Candidate[] | CandidateLookup
+  /** The command that the line means so far. */
+  readonly resolved: ResolvedCommand
+}
+
+export const shellNames = ['bash', 'zsh', 'fish', 'powershell'] as const
+
+/** Flags with few values. One name has the same values wherever it is declared. */
+export const flagValues: Readonly<Record<string, readonly string[]>> = {
+  'write-out': [
+    'csv',
+    'fields',
+    'json',
+    'jsonl',
+    'markdown',
+    'protobuf',
+    'simple',
+    'table',
+    'yaml',
+  ],
+  'table-style': ['ascii', 'unicode'],
+  color: ['auto', 'always', 'never'],
+  consistency: ['l', 's'],
+  order: ['ASCEND', 'DESCEND'],
+  'sort-by': ['CREATE', 'KEY', 'MODIFY', 'VALUE', 'VERSION'],
+  load: ['s', 'm', 'l', 'xl'],
+  'initial-cluster-state': ['new', 'existing'],
+  'auto-compaction-mode': ['periodic', 'revision'],
+  'log-level': ['debug', 'info', 'warn', 'error'],
+}
+
+/** The same for flags that mean something else elsewhere, by their command. */
+export const commandFlagValues: Readonly<
+  Record<string, Readonly<Record<string, readonly string[]>>>
+> = {
+  export: { format: ['env', 'jsonl', 'yaml'] },
+  find: { 'sort-by': ['revision', 'size'] },
+}
+
+/** `words` are those behind the name of the tool; the last one is being typed, and may be empty. */
+export async function completionsFor(
+  args: readonly string[],
+  table: readonly CommandEntry[],
+  program: ProgramName,
+): Promise<Completions> {
+  const partial = args.at(-1) ?? ''
+  const resolved = await resolveCommand(args.slice(0, -1), table, program)
+  const { isAfterSeparator, pendingFlag, operandCount } = scanArgs(resolved)
+  const flagPrefix = pendingFlag === undefined ? (/^--[^=]+=/.exec(partial)?.[0] ?? '') : ''
+  const flag = pendingFlag ?? findFlag(flagPrefix.slice(0, -1), resolved)
+  if (isAfterSeparator) return { resolved, flagPrefix, candidates: [] }
+  if (flag !== undefined)
+    return { resolved, flagPrefix, candidates: flagValueCandidates(flag.name, resolved) }
+  const candidates = partial.startsWith('-')
+    ? flagCandidates(resolved)
+    : operandCandidates(resolved, operandCount, table)
+  return { resolved, flagPrefix, candidates }
+}
+
+const findFlag = (arg: string, { flags }: ResolvedCommand): Flag | undefined =>
+  flags.find(({ name, short }) => arg === `--${name}` || arg === `-${short}`)
+
+interface ScanState {
+  /** Behind `--` the words belong to another program. */
+  readonly isAfterSeparator: boolean
+  /** The flag whose value comes next. */
+  readonly pendingFlag: Flag | undefined
+  readonly operandCount: number
+}
+
+function scanArgs(resolved: ResolvedCommand): ScanState {
+  let pendingFlag: Flag | undefined
+  let operandCount = 0
+  for (const arg of resolved.remainingArgs) {
+    if (pendingFlag !== undefined) {
+      pendingFlag = undefined
+      continue
+    }
+    if (arg === '--') return { isAfterSeparator: true, pendingFlag, operandCount }
+    const flag = findFlag(arg, resolved)
+    if (flag?.isBoolean === false) pendingFlag = flag
+    if (!arg.startsWith('-')) operandCount++
+  }
+  return { isAfterSeparator: false, pendingFlag, operandCount }
+}
+
+const toCandidates = (values: readonly string[] = []): Candidate[] =>
+  values.map((value) => ({ value }))
+
+function flagValueCandidates(
+  flag: string,
+  { path: [command = ''] }: ResolvedCommand,
+): Completions['candidates'] {
+  if (flag === 'context') return 'contexts'
+  if (flag === 'from' || flag === 'to') return 'sources'
+  return toCandidates(commandFlagValues[command]?.[flag] ?? flagValues[flag])
+}
+
+function flagCandidates({ program, group, node, flags }: ResolvedCommand): readonly Candidate[] {
+  const commonFlags = globalFlags.filter((flag) => flags.includes(flag))
+  const declaredOptions = [declareProgramFlags(program), group?.declareArgs, node?.declareArgs]
+    .flatMap((declareArgs) => declareArgs?.(new Command()).options ?? [])
+    .filter(({ hidden }) => !hidden)
+  return [
+    { value: '--help' },
+    ...commonFlags.map(({ name, description }) => ({ value: `--${name}`, description })),
+    ...declaredOptions.map(({ long, description }) => ({ value: long ?? '', description })),
+  ]
+}
+
+/** Commands, or what may stand as the operand at that place, counted from 0. */
+function operandCandidates(
+  { path, node, program }: ResolvedCommand,
+  index: number,
+  table: readonly CommandEntry[],
+): Completions['candidates'] {
+  const commandCandidate = (name: string, summary: string): Candidate => {
+    return { value: name, description: summary.replaceAll('tsctl', program) }
+  }
+  const commands = table.map(({ name, summary }) => commandCandidate(name, summary))
+  if (node === undefined) return commands
+  if (node.kind === 'group') {
+    return Object.entries(node.commands).map(([name, { summary }]) =>
+      commandCandidate(name, summary),
+    )
+  }
+  const command = path.join(' ')
+  if (/^(copy|del|diff|get)$/.test(command) && index < 2) return 'keys'
+  if (command === 'role grant-permission' && index === 1) {
+    return toCandidates(['read', 'write', 'readwrite'])
+  }
+  if (index > 0) return []
+  if (command === 'completion') return toCandidates(shellNames)
+  if (command === 'help') return commands
+  if (command === 'auth can-i') return toCandidates(['read', 'write'])
+  if (/^context (set|use|show|remove)$/.test(command)) return 'contexts'
+  if (/^(member (remove|replace|update|promote)|move-leader)$/.test(command)) return 'members'
+  return /^(du|edit|env|export|find|history|ls|put|rollback|wait|watch)$/.test(command)
+    ? 'keys'
+    : []
+}

@@ -1,0 +1,307 @@
+// plans.ts: how every command that changes many keys goes about it: it says what it would do, asks
+// before it deletes, writes without overwriting anybody's work, and tells how to undo it.
+import type { Connection } from '../../connection/connect.js'
+import type { KeyRange } from '../../connection/key-range.js'
+import { applyChanges, findDeniedKey } from '../../data/keyspace/apply.js'
+import { directoryRanges, type KeyDirectory } from '../../data/keyspace/key-directory.js'
+import { fetchTtls } from '../../data/keyspace/lease-ttls.js'
+import {
+  type LeaseRule,
+  leaseRules,
+  type PlanItem,
+  type PlannedChange,
+  type SkipReason,
+} from '../../data/keyspace/plan.js'
+import type { Source } from '../../data/keyspace/source.js'
+import type { OtherCluster } from '../../data/keyspace/source-spec.js'
+import { changeColumns, newChangeWriter } from '../output/change-rows.js'
+import { displayText } from '../output/display-text.js'
+import type { ValueChange } from '../output/value-diff.js'
+import { type CommandContext, CommandError, UsageError } from './command.js'
+import { ValueError } from './flag-values.js'
+import type { ArgsDeclaration } from './parse.js'
+import { startProgressLine } from './progress-line.js'
+import { requireSingleCluster } from './single-cluster.js'
+
+export interface PlanFlags {
+  dryRun: boolean
+  diff?: boolean
+  yes: boolean
+  leases: LeaseRule
+}
+
+export const declarePlanFlags = <Flags>(command: ArgsDeclaration<Flags>) =>
+  command
+    .option('--dry-run', 'only print what would change', false)
+    .option('--diff', 'with --dry-run: also print how the values would change', false)
+    .option('--yes', 'delete without asking', false)
+    .option(
+      '--leases <rule>',
+      'keys with a lease: skip them, renew (give a new lease) or drop (write without one)',
+      parseLeaseRule,
+      'skip',
+    )
+
+function parseLeaseRule(text: string): LeaseRule {
+  const rule = leaseRules.find((candidate) => candidate === text)
+  if (rule !== undefined) return rule
+  throw new ValueError(`must be one of ${leaseRules.join(', ')}`)
+}
+
+export interface Plan {
+  /** The cluster that is written to, as the question names it. */
+  target: string
+  /** Where that is, unless it is the cluster that the flags name. */
+  otherCluster?: OtherCluster | undefined
+  connection: Connection
+  /** To change what is there is what the command is for: nobody needs to hear how much it is. */
+  expectsOverwrites?: boolean
+  /** Every difference, the same each time. */
+  changes(): AsyncIterable<readonly PlanItem[]>
+  /**
+   * Seconds that a lease of the source lives; undefined: nobody knows any more. Without it the
+   * leases are those of the target itself, and keys keep them.
+   */
+  ttlOf: ((lease: bigint) => Promise<number | undefined>) | undefined
+}
+
+interface PlanSummary {
+  written: number
+  /** Of them, those with a value that is there now. */
+  replaced: number
+  deleted: number
+  omitted: Record<SkipReason, number>
+  /** The first keys that would be deleted. */
+  deletions: Buffer[]
+  /** Why the context does not allow it. */
+  guardError: Error | undefined
+}
+
+/** Named in a question. */
+const listedKeysMax = 10
+
+/** Servers take requests of 1.5 MiB unless they are told otherwise. */
+const requestBytesMax = 1.5 * 1024 * 1024
+
+export async function executePlan(
+  ctx: CommandContext,
+  plan: Plan,
+  flags: PlanFlags,
+): Promise<void> {
+  if (flags.diff && !flags.dryRun) throw new UsageError('--diff needs --dry-run')
+  await requireSingleCluster(ctx, plan.otherCluster)
+  if (flags.dryRun) await printPlan(ctx, plan, flags)
+  const summary = await summarizePlan(ctx, plan)
+  reportOmitted(ctx, summary)
+  if (flags.dryRun) return
+  const { written, replaced, deleted } = summary
+  if (written + deleted === 0) return ctx.write('nothing to change\n')
+  if (ctx.isInteractive && replaced > 0 && !plan.expectsOverwrites) {
+    const values = replaced === 1 ? '1 existing value' : `${replaced} existing values`
+    ctx.warn(`this changes ${values}\n`)
+  }
+  // Before the first write, not in the middle.
+  if (summary.guardError !== undefined) throw summary.guardError
+  await requireWritePermission(ctx, plan)
+  if (deleted > 0) await confirmDeletions(ctx, summary, { plan, isSure: flags.yes })
+  await applyPlan(ctx, plan, written + deleted)
+}
+
+async function* effectiveChanges(
+  plan: Plan,
+  onOmitted: (reason: SkipReason) => void = () => undefined,
+): AsyncGenerator<readonly PlannedChange[], void, undefined> {
+  for await (const batch of plan.changes()) {
+    const changes: PlannedChange[] = []
+    for (const change of batch) {
+      if (typeof change === 'string') onOmitted(change)
+      else changes.push(change)
+    }
+    if (changes.length > 0) yield changes
+  }
+}
+
+async function printPlan(ctx: CommandContext, plan: Plan, { diff }: PlanFlags): Promise<void> {
+  const names = { '+': 'add', '-': 'delete', '~': 'change' }
+  const valueDiff = diff
+    ? await (await import('../output/value-diff.js')).newValueDiff()
+    : undefined
+  async function* rows(): AsyncGenerator<readonly ValueChange[]> {
+    for await (const changes of effectiveChanges(plan)) {
+      yield changes.map(({ key, before, value }) => ({ key, before: before?.value, after: value }))
+    }
+  }
+  const columns = changeColumns({ names, hasValues: diff === true })
+  await ctx.printRows(columns, rows(), newChangeWriter(valueDiff, await ctx.loadPaint()))
+}
+
+/** Everything that can be refused is refused here, before the first write. */
+async function summarizePlan(ctx: CommandContext, plan: Plan): Promise<PlanSummary> {
+  const omitted = { leased: 0, extra: 0, there: 0, newer: 0 }
+  const counts = { written: 0, replaced: 0, deleted: 0, omitted }
+  const summary: PlanSummary = { ...counts, deletions: [], guardError: undefined }
+  const { guard } = plan.connection
+  const limit = ctx.globals.maxRequestBytes || requestBytesMax
+  const leases = new Map<bigint, Buffer>()
+  for await (const changes of effectiveChanges(plan, (reason) => omitted[reason]++)) {
+    for (const { key, before, value, lease } of changes) {
+      if (lease !== 0n && !leases.has(lease)) leases.set(lease, key)
+      const deletion = value === undefined ? { key, range_end: Buffer.alloc(0) } : undefined
+      summary.guardError ??= guard?.refusal(deletion)
+      if (value === undefined) {
+        summary.deleted++
+        if (summary.deletions.length < listedKeysMax) summary.deletions.push(key)
+        continue
+      }
+      summary.written++
+      if (before !== undefined) summary.replaced++
+      if (key.length + value.length <= limit) continue
+      const size = `${key.length + value.length} bytes, but a request may have only ${limit}`
+      throw new CommandError(
+        `nothing written: ${displayText(key)} has ${size} (--max-request-bytes, also of the server)`,
+        { exitCode: 1 },
+      )
+    }
+  }
+  const ttls = plan.ttlOf && (await fetchTtls(new Map(), leases.keys(), plan.ttlOf))
+  for (const [lease, key] of leases) {
+    if (ttls === undefined || ttls.get(lease) !== undefined) continue
+    const message = `nothing written: how long the lease of ${displayText(key)} lives is not known`
+    throw new CommandError(`${message}; choose --leases skip or drop`, { exitCode: 1 })
+  }
+  return summary
+}
+
+/** A user may be allowed to write some of the keys. Then none is written. */
+async function requireWritePermission(ctx: CommandContext, plan: Plan): Promise<void> {
+  const callOptions = { deadlineMs: ctx.globals.commandTimeoutMs }
+  // Where there are users, only administrators get an answer.
+  const authStatus = await plan.connection.auth.authStatus(callOptions).catch(() => undefined)
+  if (authStatus?.enabled === false) return
+  const deniedKey = await findDeniedKey(plan.connection, effectiveChanges(plan), callOptions)
+  if (deniedKey === undefined) return
+  const message = `nothing written: this user may not write ${displayText(deniedKey)}`
+  throw new CommandError(message, { exitCode: 1 })
+}
+
+/**
+ * Fixes the revision of a source, so that each reading of a plan sees the same state. It asks only
+ * for keys of the plan, because a user may be allowed to read nothing else.
+ */
+export async function pinRevision(
+  source: Pick<Source, 'counts'>,
+  ranges: readonly KeyRange[],
+): Promise<void> {
+  await source.counts(ranges)
+}
+
+/** With --prune a source without keys, as by a wrong name, would delete all that is there. */
+export async function requireNonEmptySource(
+  source: Pick<Source, 'name' | 'counts'>,
+  directory: KeyDirectory,
+): Promise<void> {
+  const counts = await source.counts(directoryRanges(directory))
+  if (counts.some((count) => count > 0)) return
+  const location = directory.prefix.length === 0 ? '' : ` below ${displayText(directory.prefix)}`
+  const message = `nothing written: ${source.name} has no keys${location}`
+  throw new CommandError(`${message}; to delete them all use \`tsctl del\``, { exitCode: 1 })
+}
+
+/** What is said of one key, and of several. */
+type PluralForms = readonly [one: string, many: string]
+
+const formatKeyCount = (count: number, [singular, plural]: PluralForms): string =>
+  count === 1 ? `1 key ${singular}` : `${count} keys ${plural}`
+
+const omissionMessages: Readonly<Record<SkipReason, PluralForms>> = {
+  leased: [
+    'has a lease and is skipped; see --leases',
+    'have a lease and are skipped; see --leases',
+  ],
+  extra: [
+    'is not in the source and is kept; --prune deletes it',
+    'are not in the source and are kept; --prune deletes them',
+  ],
+  newer: ['has changed since and is kept', 'have changed since and are kept'],
+  there: ['already exists and is kept', 'already exist and are kept'],
+}
+
+const deniedMessage: PluralForms = [
+  'is not permitted to this user',
+  'are not permitted to this user',
+]
+
+const conflictMessage: PluralForms = [
+  'was changed meanwhile and is kept',
+  'were changed meanwhile and are kept',
+]
+
+function reportOmitted(ctx: CommandContext, { omitted }: PlanSummary): void {
+  for (const reason of ['leased', 'extra', 'newer', 'there'] as const) {
+    if (omitted[reason] > 0)
+      ctx.warn(`${formatKeyCount(omitted[reason], omissionMessages[reason])}\n`)
+  }
+}
+
+async function confirmDeletions(
+  ctx: CommandContext,
+  { written, deleted, deletions }: PlanSummary,
+  { plan, isSure }: { plan: Plan; isSure: boolean },
+): Promise<void> {
+  if (isSure) return
+  const action = `delete ${deleted} ${deleted === 1 ? 'key' : 'keys'} and write ${written}`
+  if (!ctx.isInteractive) {
+    const message = `nothing written: this would ${action}; --yes allows it, --dry-run shows it`
+    throw new CommandError(message, { exitCode: 7 })
+  }
+  const more = deleted > deletions.length ? `  and ${deleted - deletions.length} more\n` : ''
+  ctx.warn(deletions.map((key) => `  ${displayText(key)}\n`).join('') + more)
+  if (await ctx.confirm(`This will ${action} in ${plan.target}. Continue?`)) return
+  throw new CommandError('nothing written', { exitCode: 7 })
+}
+
+async function applyPlan(ctx: CommandContext, plan: Plan, total: number): Promise<void> {
+  const { connection } = plan
+  const callOptions = { deadlineMs: ctx.globals.commandTimeoutMs }
+  const leases = new Map<bigint, Promise<string>>()
+  const grant = async (lease: bigint): Promise<string> => {
+    if (plan.ttlOf === undefined) return String(lease)
+    const ttl = await plan.ttlOf(lease)
+    return (await connection.lease.leaseGrant({ TTL: String(ttl ?? 1) }, callOptions)).ID
+  }
+  let doneCount = 0
+  const undo = ctx.isInteractive ? (await import('./undo.js')).createUndoRecorder(ctx) : undefined
+  const progress = await startProgressLine(ctx, () => `${doneCount} of ${total} keys`)
+  const pendingResult = applyChanges(connection, effectiveChanges(plan), {
+    call: callOptions,
+    leaseFor(lease) {
+      const leaseId = leases.get(lease) ?? grant(lease)
+      leases.set(lease, leaseId)
+      return leaseId
+    },
+    onDone(count) {
+      doneCount += count
+    },
+    async onWritten(changes, commit) {
+      const keys = changes.map((change) => ({ ...change, isDeleted: change.value === undefined }))
+      await undo?.add(keys, commit)
+    },
+  }).finally(() => progress.stop())
+  const result = await pendingResult.catch(async (error) => {
+    await undo?.finish(plan.otherCluster)
+    throw error
+  })
+  const { written, deleted, conflicts, denied } = result
+  await ctx.write(`${written} written, ${deleted} deleted\n`)
+  await undo?.finish(plan.otherCluster)
+  const formatKeys = (keys: readonly Buffer[]): string =>
+    keys.slice(0, listedKeysMax).map(displayText).join(', ')
+  if (denied.length > 0) {
+    const message = formatKeyCount(denied.length, deniedMessage)
+    throw new CommandError(`${message}: ${formatKeys(denied)}`, { exitCode: 1 })
+  }
+  if (conflicts.length > 0) {
+    const message = formatKeyCount(conflicts.length, conflictMessage)
+    throw new CommandError(`${message}: ${formatKeys(conflicts)}`, { exitCode: 7 })
+  }
+}

@@ -1,0 +1,191 @@
+// explanation.ts: the line that stands above the error of a command: what failed, why, and what to
+// do. The words are those of connection/diagnosis.ts. Loaded after a failure, and by `doctor`.
+
+import {
+  assessQuorum,
+  diagnoseNoSpaceAlarm,
+  diagnoseUnformedCluster,
+  isVoter,
+} from '../../connection/diagnosis/cluster-health.js'
+import {
+  type EndpointView,
+  queryEndpoints,
+  queryKnownMembers,
+} from '../../connection/diagnosis/cluster-view.js'
+import { diagnoseError, refineObservation } from '../../connection/diagnosis/diagnose-failure.js'
+import { explanationLine, type Observation } from '../../connection/diagnosis/diagnosis.js'
+import type { CommandContext } from './command.js'
+import { tlsSettings } from './connect-options.js'
+import { formatSuggestedCommand, quoteForLocalShell } from './suggested-command.js'
+
+/** Of each question that follows: a person has waited for the whole time limit already. */
+const probeTimeoutMs = 500
+
+/** A server that takes a connection and says nothing for so long is not slow. */
+const hangsAfterMs = 2000
+
+/** Endpoints often fail for one reason each; more lines than this help nobody. */
+const linesMax = 3
+
+/**
+ * Empty where the error, or what was printed before it, says all there is to say. That time ran out
+ * is not all.
+ */
+export async function explainError(error: unknown, ctx: CommandContext): Promise<string> {
+  if (error instanceof Error && error.message === '' && !hasCode(error, deadlineCodes)) return ''
+  const { user, commandTimeoutMs } = ctx.globals
+  const endpoints = await ctx.endpoints().catch(() => [])
+  const facts = {
+    where: endpoints.join(', '),
+    user: user.replace(/:.*/s, '') || 'of this certificate',
+  }
+  const errorSymptoms = diagnoseError(error, facts)
+  // A server that had not answered yet when the time was over may only have needed more of it.
+  const mayBeSlow = ({ symptom }: Observation): boolean =>
+    symptom === 'noAnswer' || (symptom === 'silent' && commandTimeoutMs < hangsAfterMs)
+  const needsProbe = errorSymptoms.every(mayBeSlow) && hasCode(error, timeoutCodes)
+  const symptoms = needsProbe
+    ? await memberSymptoms(ctx, { endpoints, facts, error, errorSymptoms })
+    : errorSymptoms
+  const detailedSymptoms = await Promise.all(
+    symptoms.map((symptom) => addDetails(symptom, endpoints, ctx)),
+  )
+  const lines = [
+    ...new Set(
+      detailedSymptoms.map((symptom) =>
+        expandCommandPlaceholders(explanationLine(symptom, quoteForLocalShell), ctx),
+      ),
+    ),
+  ]
+  return lines
+    .slice(0, linesMax)
+    .map((line) => `${line}\n`)
+    .join('')
+}
+
+/** With what the error does not say by itself. */
+async function addDetails(
+  symptom: Observation,
+  endpoints: readonly string[],
+  ctx: CommandContext,
+): Promise<Observation> {
+  const [endpoint = ''] = endpoints
+  const { clock, lookup, globals } = ctx
+  if (symptom.symptom === 'notEtcd' || symptom.unprobedError !== undefined) {
+    return refineObservation(symptom, endpoint, { clock, lookup, settings: tlsSettings(globals) })
+  }
+  if (symptom.symptom === 'noSpace') return diagnoseNoSpaceAlarm(await probeMembers(endpoints, ctx))
+  if (symptom.symptom === 'learnerOnly') {
+    const voter = (await probeMembers(endpoints, ctx)).find(isVoter)?.member.clientURLs[0]
+    return voter === undefined ? symptom : { ...symptom, facts: { ...symptom.facts, voter } }
+  }
+  return withGrantCommand(symptom, ctx)
+}
+
+function probeMembers(endpoints: readonly string[], { connect: open, clock }: CommandContext) {
+  const probeDeps = { open, clock, timeoutMs: probeTimeoutMs }
+  return queryKnownMembers(queryEndpoints(endpoints, probeDeps), probeDeps)
+}
+
+const hasCode = (error: unknown, codes: ReadonlySet<string>): boolean =>
+  error instanceof Error &&
+  (('code' in error && codes.has(String(error.code))) ||
+    (error instanceof AggregateError && error.errors.some((inner) => hasCode(inner, codes))) ||
+    hasCode(error.cause, codes))
+
+/** Names of errors of a cluster that did not get to answer. */
+const timeoutCodes: ReadonlySet<string> = new Set([
+  'deadlineExceeded',
+  'noLeader',
+  'timeout',
+  'timeoutDueToLeaderFail',
+  'timeoutDueToConnectionLost',
+])
+
+const deadlineCodes: ReadonlySet<string> = new Set(['deadlineExceeded'])
+const noLeaderCodes: ReadonlySet<string> = new Set(['noLeader'])
+
+interface Failure {
+  readonly endpoints: readonly string[]
+  readonly facts: Observation['facts']
+  readonly error: unknown
+  /** What the error says by itself. */
+  readonly errorSymptoms: readonly Observation[]
+}
+
+/** The endpoints were reached, and the answer did not come: only the members know why. */
+async function memberSymptoms(
+  ctx: CommandContext,
+  { endpoints, facts, error, errorSymptoms }: Failure,
+): Promise<readonly Observation[]> {
+  const probeDeps = { open: ctx.connect, clock: ctx.clock, timeoutMs: probeTimeoutMs }
+  const endpointProbes = queryEndpoints(endpoints, probeDeps)
+  const members = await queryKnownMembers(endpointProbes, probeDeps)
+  if (members.length === 0) {
+    const views = await Promise.all(endpointProbes.values())
+    const symptoms = [...diagnoseUnformedCluster(views), ...endpointSymptoms(views, facts)]
+    return symptoms.length > 0 ? symptoms : errorSymptoms
+  }
+  const [reason] = assessQuorum(members).observations.filter(({ isTolerated }) => !isTolerated)
+  if (reason !== undefined) return [{ ...reason, facts: { ...facts, ...reason.facts } }]
+  // The cluster may have got a leader meanwhile; then the error itself says it best.
+  return hasCode(error, noLeaderCodes) ? [] : [{ symptom: 'tooSlow', facts }]
+}
+
+const endpointSymptoms = (
+  views: readonly EndpointView[],
+  facts: Observation['facts'],
+): readonly Observation[] =>
+  views.flatMap(({ endpoint: where, error }) => diagnoseError(error, { ...facts, where }))
+
+/** Fills {tsctl}, {root} and {anyone} in the text of a remedy, with the flags of this cluster. */
+export function expandCommandPlaceholders(text: string, ctx: CommandContext): string {
+  return text
+    .replaceAll('{tsctl}', () => formatSuggestedCommand([], ctx))
+    .replaceAll('{root}', () => formatSuggestedCommand([], settingsAsUser('root', ctx)))
+    .replaceAll('{anyone}', () => formatSuggestedCommand([], settingsAsUser('', ctx)))
+}
+
+/** The same cluster for another user. */
+function settingsAsUser(
+  user: string,
+  { settings, env }: CommandContext,
+): Pick<CommandContext, 'settings' | 'env'> {
+  const all = settings.all.map((setting) =>
+    setting.flag.key === 'user' ? { ...setting, value: user, origin: 'flag' as const } : setting,
+  )
+  return { settings: { ...settings, all }, env }
+}
+
+/** With the command that gives the permission that was missing. */
+async function withGrantCommand(symptom: Observation, ctx: CommandContext): Promise<Observation> {
+  const { user = '', kind, key, end } = symptom.facts
+  if (symptom.symptom !== 'permissionDenied' || kind === undefined || key === undefined)
+    return symptom
+  const keys = [key, ...(end === undefined ? [] : [end])].map(quoteForLocalShell).join(' ')
+  const facts = { ...symptom.facts, what: `${kind === 'read' ? kind : 'write'} ${keys}` }
+  const role = await fetchFirstRole(user, ctx).catch(() => undefined)
+  const grantCommand = (roleName: string): string =>
+    `{root} role grant-permission ${quoteForLocalShell(roleName)} ${kind} ${keys}`
+  if (role !== undefined) {
+    return {
+      ...symptom,
+      facts: { ...facts, whom: `to all with the role ${role}`, grant: grantCommand(role) },
+    }
+  }
+  const name = quoteForLocalShell(user)
+  const createRoleCommand = `{root} role add ${name} && {root} user grant-role ${name} ${name}`
+  const whom = `by a role of its own, ${user}`
+  return {
+    ...symptom,
+    facts: { ...facts, whom, grant: `${createRoleCommand} && ${grantCommand(user)}` },
+  }
+}
+
+const roleTimeoutMs = 1000
+
+/** Users may ask what they are. Undefined: no role yet. */
+async function fetchFirstRole(name: string, ctx: CommandContext): Promise<string | undefined> {
+  const { auth } = await ctx.connect()
+  return (await auth.userGet({ name }, { deadlineMs: roleTimeoutMs })).roles[0]
+}

@@ -1,0 +1,168 @@
+// values.ts: the values that flags hold, read as Go reads them, because scripts were written
+// against etcdctl: `--rev 0x10`, `--dial-timeout 1m30s`, `--endpoints '"a,b",c'`. Each reader is
+// given to commander as the parser of an option, and each throws a ValueError with Go's own words.
+import {
+  goUnits,
+  type ParsedDuration,
+  parseDuration,
+  tsctlUnits,
+} from '../../protocol/etcd/duration.js'
+import { goQuote } from './argument.js'
+
+/** Why a text is not a value of its kind. The parser puts flag and text in front. */
+export class ValueError extends Error {
+  override readonly name = 'ValueError'
+}
+
+const booleanLiterals: Readonly<Record<string, boolean>> = {
+  '1': true,
+  t: true,
+  T: true,
+  true: true,
+  TRUE: true,
+  True: true,
+  '0': false,
+  f: false,
+  F: false,
+  false: false,
+  FALSE: false,
+  False: false,
+}
+
+export function parseBool(text: string): boolean {
+  const value = Object.hasOwn(booleanLiterals, text) ? booleanLiterals[text] : undefined
+  if (value === undefined) throw strconvError('ParseBool', text, 'invalid syntax')
+  return value
+}
+
+/** Where a command works on files in place, which a bucket does not allow. */
+export function parseLocalPath(text: string): string {
+  if (!/^s3:/i.test(text)) return text
+  throw new ValueError('it has to be on this machine, and cannot be in a bucket')
+}
+
+/** A signed 64-bit number: decimal, 0x, 0o or leading 0, 0b, `_` between digits. */
+export function parseInt64(text: string): bigint {
+  const [, sign = '', digits = ''] = /^([+-]?)(.*)$/s.exec(text) ?? []
+  const absoluteValue = parseMagnitude('ParseInt', text, digits)
+  const value = sign === '-' ? -absoluteValue : absoluteValue
+  if (value !== BigInt.asIntN(64, value)) throw strconvError('ParseInt', text, 'value out of range')
+  return value
+}
+
+/** An unsigned 64-bit number, written like int64 but without a sign. */
+export function parseUint64(text: string): bigint {
+  const value = parseMagnitude('ParseUint', text, text)
+  if (value !== BigInt.asUintN(64, value))
+    throw strconvError('ParseUint', text, 'value out of range')
+  return value
+}
+
+/** A number that is counted with: an int64 that a double holds exactly. */
+export function parseSafeInt(text: string): number {
+  const value = parseInt64(text)
+  if (BigInt(Number(value)) !== value || !Number.isSafeInteger(Number(value))) {
+    throw strconvError('ParseInt', text, 'value out of range')
+  }
+  return Number(value)
+}
+
+/** A number that is counted with and has no sign: Go's uint. */
+export function parseSafeUint(text: string): number {
+  const value = parseUint64(text)
+  if (value > BigInt(Number.MAX_SAFE_INTEGER)) {
+    throw strconvError('ParseUint', text, 'value out of range')
+  }
+  return Number(value)
+}
+
+/** Decimal only, the whole text, as positionals are read. */
+export function parseDecimalInt64(text: string): bigint {
+  if (!/^[+-]?[0-9]+$/.test(text)) throw strconvError('ParseInt', text, 'invalid syntax')
+  const value = BigInt(text.replace(/^\+/, ''))
+  if (value !== BigInt.asIntN(64, value)) throw strconvError('ParseInt', text, 'value out of range')
+  return value
+}
+
+const bases: readonly (readonly [prefix: RegExp, base: string, digits: RegExp])[] = [
+  [/^0[xX]/, '0x', /^(_?[0-9a-fA-F])+$/],
+  [/^0[bB]/, '0b', /^(_?[01])+$/],
+  [/^0[oO]/, '0o', /^(_?[0-7])+$/],
+  [/^0(?=.)/, '0o', /^(_?[0-7])+$/],
+  [/^(?=[0-9])/, '', /^[0-9](_?[0-9])*$/],
+]
+
+function parseMagnitude(goFunction: string, text: string, digits: string): bigint {
+  for (const [prefix, base, digitPattern] of bases) {
+    if (!prefix.test(digits)) continue
+    const rest = digits.replace(prefix, '')
+    if (!digitPattern.test(rest)) break
+    return BigInt(base + rest.replaceAll('_', ''))
+  }
+  throw strconvError(goFunction, text, 'invalid syntax')
+}
+
+const strconvError = (goFunction: string, text: string, cause: string): ValueError =>
+  new ValueError(`strconv.${goFunction}: parsing ${goQuote(text)}: ${cause}`)
+
+/** Go's durations end at 2^63 nanoseconds, some 292 years. */
+const durationMaxMs = 2 ** 63 / 1e6
+
+/** For the flags of etcd and etcdctl, with Go's units only: `300ms`, `1.5s`, `2m3s`, `0`. */
+export const parseGoDurationMs = (text: string): number =>
+  checkedDurationMs(text, parseDuration(text, goUnits), durationMaxMs)
+
+/** For tsctl's own timeouts and TTLs: also `1d` and `2w`, and a bare number counts seconds. */
+export function parseShortDurationMs(text: string): number {
+  const withUnit = /^\d+(\.\d+)?$/.test(text) ? `${text}s` : text
+  return checkedDurationMs(withUnit, parseDuration(withUnit, tsctlUnits), durationMaxMs)
+}
+
+/** For the flags of backups. The unit is required: `--keep-for 14` must not mean 14 seconds. */
+export const parseLongDurationMs = (text: string): number =>
+  checkedDurationMs(text, parseDuration(text, tsctlUnits), Number.POSITIVE_INFINITY)
+
+/** Returns the milliseconds, or throws the error of Go's time.ParseDuration. */
+function checkedDurationMs(text: string, parsed: ParsedDuration, maxMs: number): number {
+  if (parsed.kind === 'valid' && Math.abs(parsed.ms) < maxMs) return parsed.ms
+  const duration = `duration ${goQuote(text)}`
+  if (parsed.kind === 'missingUnit') throw new ValueError(`time: missing unit in ${duration}`)
+  if (parsed.kind === 'unknownUnit') {
+    throw new ValueError(`time: unknown unit ${goQuote(parsed.unit)} in ${duration}`)
+  }
+  throw new ValueError(`time: invalid ${duration}`)
+}
+
+/** A list: one record of comma separated values, `"` around an element that holds a comma. */
+export function parseCsvList(text: string): readonly string[] {
+  const items: string[] = []
+  let offset = 0
+  while (text !== '') {
+    const isQuoted = text[offset] === '"'
+    const { item, end } = isQuoted ? readQuotedItem(text, offset) : readUnquotedItem(text, offset)
+    items.push(item)
+    if (text[end] !== ',') return items
+    offset = end + 1
+  }
+  return items
+}
+
+function readUnquotedItem(text: string, start: number): { item: string; end: number } {
+  const item = /^[^,\r\n]*/.exec(text.slice(start))?.[0] ?? ''
+  const quote = item.indexOf('"')
+  if (quote >= 0) throw csvError(start + quote, 'bare " in non-quoted field')
+  return { item, end: start + item.length }
+}
+
+function readQuotedItem(text: string, start: number): { item: string; end: number } {
+  const [whole, item] = /^"((?:[^"]|"")*)"/.exec(text.slice(start)) ?? []
+  const end = start + (whole?.length ?? 0)
+  if (whole === undefined || item === undefined || /^[^,\r\n]/.test(text.slice(end))) {
+    const offset = whole === undefined ? text.length : end - 1
+    throw csvError(offset, 'extraneous or missing " in quoted-field')
+  }
+  return { item: item.replaceAll('""', '"'), end }
+}
+
+const csvError = (index: number, cause: string): ValueError =>
+  new ValueError(`parse error on line 1, column ${index + 1}: ${cause}`)

@@ -1,0 +1,161 @@
+// mistyped.ts: what is said of a line that cannot be understood: the error, what may have been
+// meant, and where the help is. Loaded after such a line only. Under the names of etcd's own tools
+// it is their text: a page of usage, and no words of other tools.
+import { goQuote } from './command.js'
+import { usageText } from './help.js'
+import type { ParseError } from './parse.js'
+import {
+  type CommandEntry,
+  type Program,
+  type ResolvedCommand,
+  resolveCommand,
+  UnknownCommandError,
+} from './resolve-command.js'
+
+/** Words that people bring along from other tools, and from etcd 2. */
+const foreignCommands: Readonly<Record<string, readonly string[]>> = {
+  cat: ['get'],
+  'cluster-health': ['status', 'endpoint health'],
+  config: ['context'],
+  create: ['put'],
+  delete: ['del'],
+  dump: ['export'],
+  health: ['status', 'endpoint health'],
+  list: ['ls'],
+  load: ['import'],
+  mk: ['put'],
+  move: ['copy'],
+  mv: ['copy'],
+  cp: ['copy'],
+  read: ['get'],
+  remove: ['del'],
+  restore: ['snapshot restore'],
+  rm: ['del'],
+  rmdir: ['del'],
+  save: ['snapshot save'],
+  set: ['put'],
+  start: ['server'],
+  tree: ['ls'],
+  undo: ['rollback'],
+  update: ['put'],
+  write: ['put'],
+}
+
+/** The same for the words of groups: each line means one thing. */
+const subcommandSynonyms: readonly (readonly string[])[] = [
+  ['add', 'create', 'new', 'grant', 'set'],
+  ['remove', 'delete', 'del', 'rm', 'revoke', 'disarm'],
+  ['list', 'ls'],
+  ['get', 'show', 'info', 'describe', 'view', 'timetolive'],
+  ['set', 'edit', 'update', 'change', 'modify'],
+  ['use', 'switch', 'select'],
+  ['save', 'backup', 'create', 'take'],
+  ['passwd', 'password'],
+]
+
+/** `backup FILE` of other tools, and `backup --data-dir … --backup-dir …` of etcd 2. */
+const backupSuggestions = (input: string): readonly string[] =>
+  input === 'restore' ? ['snapshot restore'] : ['snapshot save', 'backup follow']
+
+const foreignFlags: Readonly<Record<string, string>> = {
+  all: 'prefix',
+  format: 'write-out',
+  host: 'endpoints',
+  o: 'write-out',
+  output: 'write-out',
+  recursive: 'prefix',
+  revision: 'rev',
+  username: 'user',
+}
+
+/** All that standard error gets. */
+export async function formatCommandLineError(
+  error: UnknownCommandError | ParseError,
+  argv: readonly string[],
+  program: Program,
+): Promise<string> {
+  const { table, name } = program
+  const isTsctl = name === 'tsctl'
+  if (error instanceof UnknownCommandError) {
+    const { commandName: input, group } = error
+    if (group !== undefined) return formatUnknownSubcommand(input, group, name)
+    const suggestions =
+      (isTsctl && foreignCommands[input.toLowerCase()]) || similarCommands(input, table)
+    const errorLine = `Error: unknown command ${goQuote(input)} for "${name}"\n`
+    return `${errorLine}${formatSuggestions(suggestions)}Run '${name} --help' for usage.\n`
+  }
+  const resolved = await resolveCommand(argv, table, name)
+  const errorLine = error.message === '' ? '' : `Error: ${error.message}\n`
+  if (!isTsctl) return `${errorLine}${usageText(resolved, table)}\n`
+  const { unknownFlag } = error
+  const isBackupGroup = resolved.path.join() === 'backup'
+  const flagSuggestions = unknownFlag === undefined ? [] : similarFlags(unknownFlag, resolved)
+  const suggestions = isBackupGroup ? backupSuggestions('') : flagSuggestions
+  const usage = suggestions.length > 0 ? '' : `${usageText(resolved, table).split('\n\n')[0]}\n\n`
+  const command = [name, ...resolved.path].join(' ')
+  return `${errorLine}${formatSuggestions(suggestions)}${usage}Run '${command} --help' for its flags.\n`
+}
+
+function formatUnknownSubcommand(
+  input: string,
+  { path, node }: NonNullable<UnknownCommandError['group']>,
+  programName: string,
+): string {
+  const names = node?.kind === 'group' ? Object.keys(node.commands) : []
+  const lowercase = input.toLowerCase()
+  const synonyms = subcommandSynonyms.filter((words) => words.includes(lowercase)).flat()
+  const closestNames = names.filter((name) => synonyms.includes(name) || isSimilar(lowercase, name))
+  const command = [programName, ...path].join(' ')
+  const suggestions =
+    path[0] === 'backup' && closestNames.length === 0 ? backupSuggestions(lowercase) : closestNames
+  const errorLine = `Error: unknown command ${goQuote(input)} for "${command}"\n`
+  const hint =
+    suggestions.length > 0 ? formatSuggestions(suggestions) : `It has: ${names.join(', ')}\n`
+  return `${errorLine}${hint}Run '${command} --help' for usage.\n`
+}
+
+const formatSuggestions = (suggestions: readonly string[]): string =>
+  suggestions.length === 0
+    ? ''
+    : `\nDid you mean this?\n${suggestions.map((suggestion) => `\t${suggestion}\n`).join('')}\n`
+
+/** Edits between a typed word and a name that is still taken to be meant. */
+const editDistanceMax = 2
+
+function similarCommands(input: string, table: readonly CommandEntry[]): string[] {
+  const lowercase = input.toLowerCase()
+  const names = table.map(({ name }) => name).filter((name) => name !== 'help')
+  return names.filter((name) => isSimilar(lowercase, name))
+}
+
+const isSimilar = (input: string, name: string): boolean =>
+  name.startsWith(input) || editDistance(input, name) <= editDistanceMax
+
+/** The nearest ones only: there are many flags, and most are short. */
+function similarFlags(input: string, { flags }: ResolvedCommand): string[] {
+  const names = flags.map(({ name }) => name)
+  const equivalent = foreignFlags[input]
+  if (equivalent !== undefined && names.includes(equivalent)) return [`--${equivalent}`]
+  const lowercase = input.toLowerCase()
+  const distances = names.map((name) => editDistance(lowercase, name))
+  const minDistance = Math.min(...distances)
+  const isNear = minDistance <= editDistanceMax && minDistance < lowercase.length / 2
+  const closestNames = isNear
+    ? names.filter((_, index) => distances[index] === minDistance)
+    : names.filter((name) => lowercase.length > 2 && name.startsWith(lowercase))
+  return closestNames.map((name) => `--${name}`)
+}
+
+/** Levenshtein's distance: letters to add, drop or change to make one word of the other. */
+function editDistance(from: string, to: string): number {
+  let row = Array.from({ length: to.length + 1 }, (_, i) => i)
+  for (let i = 1; i <= from.length; i++) {
+    const next = [i]
+    for (let j = 1; j <= to.length; j++) {
+      const substitutionCost = (row[j - 1] ?? 0) + (from[i - 1] === to[j - 1] ? 0 : 1)
+      next.push(Math.min(substitutionCost, (row[j] ?? 0) + 1, (next[j - 1] ?? 0) + 1))
+    }
+    row = next
+  }
+  return row[to.length] ?? 0
+}

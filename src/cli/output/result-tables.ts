@@ -1,0 +1,224 @@
+// sheets.ts: the rows and columns of every result that has a table.
+//
+// member list, the endpoint commands and those on snapshot files have etcdctl's tables. etcdctl
+// has none for the rest and fails; where a table makes sense there is one here all the same.
+import { formatGoDuration } from '../../protocol/etcd/duration.js'
+import type { Permission } from '../../protocol/etcd/gen/auth.js'
+import type {
+  AlarmMember,
+  AuthRoleGetResponse,
+  LeaseTimeToLiveResponse,
+} from '../../protocol/etcd/gen/rpc.js'
+import {
+  hashKvColumns,
+  snapshotHashKvColumns,
+  snapshotStatusColumns,
+  statusColumns,
+} from './cluster-columns.js'
+import type { Column } from './column.js'
+import { selectColumns } from './column-selection.js'
+import { displayText } from './display-text.js'
+import {
+  type EventRow,
+  eventColumns,
+  eventRows,
+  type KeyValueSettings,
+  keyValueColumns,
+  toKeyValueRow,
+} from './key-value-columns.js'
+import { memberColumns } from './member-columns.js'
+import { hexId, zeroPaddedId } from './numbers.js'
+import { alarmName, isOpenEnd, permissionName, rolePermissions } from './response-text.js'
+import type { EndpointHealth, FormatSettings, Result, ResultKind, ResultOf } from './result.js'
+import { parseInteger } from './value.js'
+
+export interface ResultTable {
+  /** Each takes the rows beside it. */
+  columns: readonly Column<unknown>[]
+  rows: readonly unknown[]
+  /** --columns is not for it: after a change it is too late to say that a column does not exist. */
+  ignoresColumnsFlag?: boolean
+}
+
+const tableOf = <Row>(columns: readonly Column<Row>[], rows: readonly Row[]): ResultTable => ({
+  columns,
+  rows,
+})
+
+/** The rows of a result, in the columns asked for; undefined for one without a table. */
+export function resultTable(
+  result: Result,
+  settings: KeyValueSettings & Pick<FormatSettings, 'columns'>,
+): ResultTable | undefined {
+  // The kind picked the entry, so the entry fits the result; the compiler cannot follow that.
+  const buildTable = tableBuilders[result.kind as TableKind] as TableBuilder<Result> | undefined
+  const table = buildTable?.(result, settings)
+  if (table === undefined || table.ignoresColumnsFlag === true) return table
+  return { ...table, columns: selectColumns(table.columns, settings.columns) }
+}
+
+type TableBuilder<R> = (result: R, settings: KeyValueSettings) => ResultTable
+
+export type TableKind = keyof typeof tableBuilders
+
+const tableBuilders = {
+  memberList: ({ response }) => tableOf(memberColumns, response.members),
+  endpointHealth: ({ rows }) => tableOf(healthColumns, rows),
+  endpointStatus: ({ rows }) => tableOf(statusColumns, rows),
+  endpointHashKv: ({ rows }) => tableOf(hashKvColumns, rows),
+  snapshotStatus: ({ status }) => tableOf(snapshotStatusColumns, [status]),
+  snapshotHashKv: ({ hash }) => tableOf(snapshotHashKvColumns, [hash]),
+  snapshotVerify: ({ report }) => tableOf(findingColumns, findingRows(report)),
+  get: ({ response, countOnly, keysOnly }, settings) =>
+    countOnly === true
+      ? tableOf([{ name: 'count', value: ({ count }) => parseInteger(count) }], [response])
+      : tableOf(keyValueColumns({ ...settings, keysOnly }), response.kvs.map(toKeyValueRow)),
+  watch: ({ response, withPrevious, time }, settings) => {
+    const columns = eventColumns({ ...settings, withPrevious })
+    const rows = eventRows(response)
+    if (time === undefined) return tableOf(columns, rows)
+    const timeColumn: Column<EventRow> = {
+      ...nameColumn('time', () => new Date(time.at).toISOString()),
+      // The day is the same for most of a table.
+      cell: () => time.text.replace(/^.* /, ''),
+    }
+    return tableOf([timeColumn, ...columns], rows)
+  },
+  leaseGrant: ({ response }) => ({
+    ...tableOf(grantColumns, [response]),
+    ignoresColumnsFlag: true,
+  }),
+  leaseKeepAlive: ({ response }) => ({
+    ...tableOf(grantColumns, [response]),
+    ignoresColumnsFlag: true,
+  }),
+  leaseTimeToLive: ({ response, withKeys }) =>
+    tableOf(withKeys ? [...timeToLiveColumns, leaseKeysColumn] : timeToLiveColumns, [response]),
+  leaseList: ({ response }) => tableOf([leaseIdColumn], response.leases),
+  alarm: ({ response, isDisarmed = false }) => {
+    return { ...tableOf(alarmColumns, response.alarms), ignoresColumnsFlag: isDisarmed }
+  },
+  roleList: ({ response }) => tableOf([nameColumn('role', (role: string) => role)], response.roles),
+  roleGet: ({ role, response }) => tableOf(permissionColumns, permissionRows(role, response)),
+  userList: ({ response }) => tableOf([nameColumn('user', (user: string) => user)], response.users),
+  userDetail: ({ user, roles }) =>
+    tableOf(
+      [nameColumn('user', (row: UserRoleRow) => row.user), ...permissionColumns],
+      roles.flatMap(({ role, response }) => {
+        return permissionRows(role, response).map((row) => ({ ...row, user }))
+      }),
+    ),
+  userGet: ({ user, response }) => tableOf(userColumns, [{ user, roles: response.roles }]),
+} satisfies { [K in ResultKind]?: TableBuilder<ResultOf<K>> }
+
+const healthColumns: readonly Column<EndpointHealth>[] = [
+  { name: 'endpoint', value: ({ endpoint }) => endpoint },
+  { name: 'health', value: ({ health }) => health },
+  {
+    name: 'tookMs',
+    title: 'TOOK',
+    value: ({ tookNs }) => (tookNs === undefined ? undefined : Number(tookNs) / 1e6),
+    cell: ({ tookNs }) => (tookNs === undefined ? undefined : formatGoDuration(tookNs)),
+  },
+  { name: 'error', value: ({ error }) => (error === '' ? undefined : error) },
+]
+
+interface FindingRow {
+  digest: string
+  finding: ResultOf<'snapshotVerify'>['report']['findings'][number] | undefined
+}
+
+const findingColumns: readonly Column<FindingRow>[] = [
+  { name: 'digest', value: ({ digest }) => digest },
+  { name: 'offset', value: ({ finding }) => finding?.offset },
+  {
+    name: 'finding',
+    isLeftAligned: true,
+    value: ({ finding }) => finding?.what,
+    cell: ({ finding }) => finding?.what ?? 'none',
+  },
+]
+
+const findingRows = ({
+  digest,
+  findings: allFindings,
+}: ResultOf<'snapshotVerify'>['report']): readonly FindingRow[] =>
+  allFindings.length === 0
+    ? [{ digest, finding: undefined }]
+    : allFindings.map((finding) => ({ digest, finding }))
+
+const leaseIdColumn: Column<{ ID: string }> = { name: 'id', value: ({ ID }) => zeroPaddedId(ID) }
+
+const grantColumns: readonly Column<{ ID: string; TTL: string }>[] = [
+  leaseIdColumn,
+  { name: 'ttl', value: ({ TTL }) => parseInteger(TTL) },
+]
+
+const isExpired = ({ grantedTTL, TTL }: LeaseTimeToLiveResponse): boolean =>
+  grantedTTL === '0' && TTL === '-1'
+
+const timeToLiveColumns: readonly Column<LeaseTimeToLiveResponse>[] = [
+  leaseIdColumn,
+  {
+    name: 'grantedTtl',
+    value: (lease) => (isExpired(lease) ? undefined : parseInteger(lease.grantedTTL)),
+  },
+  {
+    name: 'ttl',
+    title: 'REMAINING',
+    value: ({ TTL }) => parseInteger(TTL),
+    cell: (lease) => (isExpired(lease) ? 'expired' : parseInteger(lease.TTL)),
+  },
+]
+
+const leaseKeysColumn: Column<LeaseTimeToLiveResponse> = {
+  name: 'keys',
+  isLeftAligned: true,
+  value: ({ keys }) => keys,
+}
+
+const alarmColumns: readonly Column<AlarmMember>[] = [
+  { name: 'memberId', value: ({ memberID }) => hexId(memberID) },
+  { name: 'alarm', value: ({ alarm }) => alarmName(alarm) },
+]
+
+/** Names of users and roles may hold anything, but --hex is not for them. */
+function nameColumn<Row>(name: string, value: (row: Row) => string): Column<Row> {
+  return { name, isLeftAligned: true, value, cell: (row) => displayText(Buffer.from(value(row))) }
+}
+
+interface PermissionRow {
+  role: string
+  permission: Permission
+}
+
+const permissionColumns: readonly Column<PermissionRow>[] = [
+  nameColumn('role', ({ role }) => role),
+  {
+    name: 'permission',
+    isLeftAligned: true,
+    value: ({ permission }) => permissionName(permission.permType),
+  },
+  { name: 'key', isLeftAligned: true, value: ({ permission }) => permission.key },
+  {
+    name: 'rangeEnd',
+    isLeftAligned: true,
+    value: ({ permission: { range_end: end } }) => (end.length === 0 ? undefined : end),
+    cell: ({ permission: { range_end: end } }) => (isOpenEnd(end) ? '<open ended>' : end),
+  },
+]
+
+type UserRoleRow = PermissionRow & { user: string }
+
+const permissionRows = (role: string, response: AuthRoleGetResponse): readonly PermissionRow[] =>
+  rolePermissions(role, response).map((permission) => ({ role, permission }))
+
+const userColumns: readonly Column<{ user: string; roles: readonly string[] }>[] = [
+  nameColumn('user', ({ user }) => user),
+  {
+    name: 'roles',
+    isLeftAligned: true,
+    value: ({ roles }) => roles,
+    cell: ({ roles }) => roles.map((role) => displayText(Buffer.from(role))),
+  },
+]

@@ -1,0 +1,94 @@
+// growing-table.ts: one table that rows are added to for as long as somebody watches. What comes
+// later cannot change the widths, so they are settled with the first rows and the terminal: long
+// cells are cut, and columns that have no room at all are left out.
+
+import { type BoxDrawer, newBoxDrawer, type TableAppearance } from './box.js'
+import { type Column, cellText, columnTitle } from './column.js'
+import { newTableCellRenderer } from './display-text.js'
+import type { Terminal } from './terminal.js'
+
+export interface StreamingTable {
+  /** The lines that these rows add; before the first ones the header. */
+  add(rows: readonly unknown[]): string
+  /** Whether something of the last rows is not shown. */
+  readonly isTruncated: boolean
+}
+
+/** A key that comes later may be longer than the first one. */
+const minTextWidth = 24
+const minNumberWidth = 8
+/** What is as long in every row. */
+const knownWidths: Readonly<Record<string, number>> = { event: 6, time: 8 }
+
+/** Beside each cell, and at the end of the line. */
+const [cellOverhead, endBorderWidth] = [3, 1]
+
+interface FittedColumn {
+  readonly column: Column<unknown>
+  readonly title: string
+  width: number
+}
+
+export function newStreamingTable(
+  columns: readonly Column<unknown>[],
+  { hex, appearance, terminal }: { hex: boolean; appearance: TableAppearance; terminal: Terminal },
+): StreamingTable {
+  const { width, textWidth, truncateText } = terminal
+  const renderer = newTableCellRenderer({ hex })
+  const singleLineCell = (column: Column<unknown>, row: unknown): string =>
+    cellText(column, row, renderer).replaceAll('\n', ' ').trim()
+  let layout: { fitted: readonly FittedColumn[]; drawer: BoxDrawer } | undefined
+  let isTruncated = false
+
+  function fitColumns(rows: readonly unknown[]): FittedColumn[] {
+    const fitted = columns.map((column) => {
+      const title = columnTitle(column)
+      const widths = rows.map((row) => textWidth(singleLineCell(column, row)))
+      const minWidth =
+        knownWidths[column.name] ?? (column.isLeftAligned ? minTextWidth : minNumberWidth)
+      return { column, title, width: Math.max(title.length, minWidth, ...widths) }
+    })
+    const totalWidth = (): number =>
+      fitted.reduce((sum, entry) => sum + entry.width + cellOverhead, endBorderWidth)
+    while (totalWidth() > width && fitted.length > 1) {
+      const widest = fitted.reduce((entry, other) => (other.width > entry.width ? other : entry))
+      if (widest.width > Math.max(widest.title.length, minNumberWidth)) widest.width--
+      else fitted.pop()
+    }
+    isTruncated = fitted.length < columns.length
+    return fitted
+  }
+
+  function createLayout(rows: readonly unknown[]) {
+    const fitted = fitColumns(rows)
+    const titles = fitted.map(({ title }) => title)
+    const widths = fitted.map((entry) => entry.width)
+    const isLeftAligned = fitted.map(({ column }) => column.isLeftAligned ?? false)
+    return {
+      fitted,
+      drawer: newBoxDrawer({ titles, widths, isLeftAligned, widthOf: textWidth }, appearance),
+    }
+  }
+
+  return {
+    get isTruncated() {
+      return isTruncated
+    },
+    add(rows) {
+      const isFirst = layout === undefined
+      layout ??= createLayout(rows)
+      const { fitted, drawer } = layout
+      const lines = rows.map((row) =>
+        drawer.row(
+          fitted.map(({ column, width: columnWidth }) => {
+            const fullText = singleLineCell(column, row)
+            const cell = truncateText(fullText, columnWidth)
+            isTruncated ||= cell !== fullText
+            return cell
+          }),
+        ),
+      )
+      return (isFirst ? drawer.header + drawer.separator : '') + lines.join('')
+    },
+  }
+}

@@ -1,0 +1,39 @@
+// marks.ts: how many keys below each prefix have changed since a moment. One look at what differs
+// answers for every level that is on the screen.
+
+import { prefixRange } from '../../../connection/key-range.js'
+import { compareSources } from '../../../data/keyspace/compare.js'
+import type { Source } from '../../../data/keyspace/source.js'
+import { argToBytes } from '../../framework/argument.js'
+import type { ChangeCounts } from './protocol.js'
+import { changeKindOf } from './rows.js'
+
+export async function countChangesBelow(
+  { older, now }: { older: Source; now: Source },
+  prefixes: readonly string[],
+  signal?: AbortSignal,
+): Promise<ChangeCounts[]> {
+  const counters = prefixes.map((prefix) => {
+    return { start: argToBytes(prefix), marks: { added: 0, changed: 0, deleted: 0 } }
+  })
+  const range = prefixRange(commonPrefix(counters.map(({ start }) => start)))
+  for await (const batch of compareSources({ before: older, after: now }, range)) {
+    if (signal?.aborted) break
+    for (const difference of batch) {
+      const changeKind = changeKindOf(difference)
+      for (const { start, marks } of counters) {
+        if (difference.key.subarray(0, start.length).equals(start)) marks[changeKind]++
+      }
+    }
+  }
+  return counters.map(({ marks }) => marks)
+}
+
+/** A user may be allowed to read nothing else. */
+function commonPrefix([first = Buffer.alloc(0), ...others]: readonly Buffer[]): Buffer {
+  let length = first.length
+  for (const other of others) {
+    while (!other.subarray(0, length).equals(first.subarray(0, length))) length--
+  }
+  return first.subarray(0, length)
+}

@@ -1,0 +1,61 @@
+// words.ts: what a change did to a value, on one line:
+//
+//     requests.burst 400 → 1200, + queue 64        objects, field by field
+//     5m → 30s                                     short texts
+//     +3 −1 lines                                  long ones
+import { isKubernetesObject } from '../../../data/kubernetes/object.js'
+import type { ValueDiff } from '../../output/value-diff.js'
+import { describeBinary } from './preview.js'
+
+interface ValueVersions {
+  readonly key: Buffer
+  readonly before: Buffer | undefined
+  readonly after: Buffer | undefined
+}
+
+export type ChangeSummarizer = (versions: ValueVersions) => string
+
+/** Longer lines are cut on every screen. */
+const maxSummaryLength = 300
+
+/** Nobody reads the line of a larger value, and comparing takes time. */
+const maxComparedBytes = 256 * 1024
+
+export async function createChangeSummarizer(): Promise<ChangeSummarizer> {
+  const [{ newValueDiff }, { decodeValue }] = await Promise.all([
+    import('../../output/value-diff.js'),
+    import('../../output/decode.js'),
+  ])
+  const pendingDiff = newValueDiff({ decode: decodeValue })
+  const valueDiff = await pendingDiff
+  return (versions) => summarizeChange(versions, valueDiff).slice(0, maxSummaryLength)
+}
+
+function summarizeChange({ key, before, after }: ValueVersions, diff: ValueDiff): string {
+  if (after === undefined) return 'deleted'
+  const kind = describeBinary(after)
+  if (before === undefined) return kind ?? textPreview(after)
+  if (kind !== undefined && !isKubernetesObject(after)) return `${kind}, other bytes`
+  if (before.length + after.length > maxComparedBytes) {
+    return `${before.length} → ${after.length} bytes`
+  }
+  const lines = diff({ key, before, after })
+  const fields = lines.filter((line) => /^[~+-] /.test(line))
+  if (fields.length > 0 && fields.length === lines.length)
+    return fields.map(summarizeField).join(', ')
+  const [removed, added] = ['-', '+'].map((mark) => lines.filter((line) => line.startsWith(mark)))
+  const [older, newer] = [removed?.[0]?.slice(1), added?.[0]?.slice(1)]
+  const isOneLine = removed?.length === 1 && added?.length === 1
+  if (isOneLine) return `${older} → ${newer}`
+  return lines.length === 0 ? 'the same value again' : `+${added?.length} −${removed?.length} lines`
+}
+
+/** `~ a.b: 1 -> 2` as value-diff.ts has it. */
+function summarizeField(line: string): string {
+  const [, mark = '', name = '', rest = ''] = /^(.) (.*?): (.*)$/s.exec(line) ?? []
+  if (mark === '-') return `− ${name}`
+  return mark === '+' ? `+ ${name} ${rest}` : `${name} ${rest.replace(' -> ', ' → ')}`
+}
+
+const textPreview = (value: Buffer): string =>
+  value.toString('utf8', 0, maxSummaryLength).replace(/\s+/g, ' ').trim()

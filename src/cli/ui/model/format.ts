@@ -1,0 +1,78 @@
+// shown.ts: values as people read them, on every screen. Pure, and free of Node: the page in the
+// browser uses it, too.
+
+const units = ['B', 'kB', 'MB', 'GB', 'TB']
+
+export function formatSize(bytes: number): string {
+  let value = bytes
+  let unit = 0
+  while (value >= 1000 && unit < units.length - 1) {
+    value /= 1000
+    unit++
+  }
+  return `${unit > 0 && value < 10 ? value.toFixed(1) : Math.round(value)} ${units[unit]}`
+}
+
+/** `1,234,567`. The first toLocaleString() of a process takes 60 ms in Node. */
+export const formatNumber = (value: number): string =>
+  String(value).replace(/\B(?=(\d{3})+$)/g, ',')
+
+export const formatCount = (count: number, singular: string, plural = `${singular}s`): string =>
+  `${formatNumber(count)} ${count === 1 ? singular : plural}`
+
+const twoDigits = (value: number): string => String(value).padStart(2, '0')
+
+/** `14:05`; on another day `22 Dec 14:05`. */
+export function formatTime(time: number, now: number): string {
+  const date = new Date(time)
+  const isToday = date.toDateString() === new Date(now).toDateString()
+  const day = isToday ? '' : `${date.getDate()} ${date.toLocaleString('en', { month: 'short' })} `
+  return `${day}${twoDigits(date.getHours())}:${twoDigits(date.getMinutes())}`
+}
+
+/** `3 h ago`; what is older than a day has its date. */
+export function formatAge(time: number, now: number): string {
+  const minutes = Math.round((now - time) / 60_000)
+  if (minutes < 1) return 'just now'
+  if (minutes < 90) return `${minutes} min ago`
+  if (minutes < 24 * 60) return `${Math.round(minutes / 60)} h ago`
+  const date = new Date(time)
+  return `${date.getDate()} ${date.toLocaleString('en', { month: 'short' })}`
+}
+
+export function formatDuration(seconds: number): string {
+  if (seconds < 120) return `${seconds} s`
+  const minutes = Math.floor(seconds / 60)
+  if (minutes < 120) return `${minutes} min ${twoDigits(seconds % 60)} s`
+  return `${Math.floor(minutes / 60)} h ${twoDigits(minutes % 60)} min`
+}
+
+/**
+ * Text of users on the page. What would be invisible, or would turn the order of what is read, is
+ * shown as its code; so is a byte that is no text.
+ */
+export const escapeInvisible = (text: string): string =>
+  text.replace(invisiblePattern, (character) => {
+    const code = character.charCodeAt(0)
+    if (code >= 0xdc80 && code <= 0xdcff) return `\\x${(code - 0xdc00).toString(16)}`
+    return code < 0x100 ? `\\x${twoHexDigits(code)}` : `\\u${code.toString(16).padStart(4, '0')}`
+  })
+
+const twoHexDigits = (code: number): string => code.toString(16).padStart(2, '0')
+
+const controlCharacters =
+  '[\\0-\\x08\\x0b-\\x1f\\x7f-\\x9f\\u061c\\u200b-\\u200f\\u2028-\\u202e\\u2060-\\u2069\\ufeff]'
+/** Half of a character, which is a byte that is no text. */
+const loneSurrogate = '[\\udc80-\\udcff](?<![\\ud800-\\udbff].)'
+const invisiblePattern = new RegExp(`${controlCharacters}|${loneSurrogate}`, 'g')
+
+/** The level that a key stands on, and what is left of its name. */
+export function splitKey(key: string): readonly [level: string, name: string] {
+  const nameStart = key.replace(/\/$/, '').lastIndexOf('/') + 1
+  return [key.slice(0, nameStart), key.slice(nameStart)]
+}
+
+export const parentDirectory = (prefix: string): string => {
+  const [directory] = splitKey(prefix)
+  return directory === '/' ? '' : directory
+}

@@ -1,0 +1,72 @@
+// health.ts: how the members are, and how they were since the screen was started: a look every few
+// seconds, kept for an hour.
+import { pause } from '../../../connection/retry.js'
+import type { Clock } from '../../../platform/clock.js'
+import type { ClusterHealth, HealthSample } from './protocol.js'
+
+export type HealthPoll = Omit<ClusterHealth, 'samples'> & { revision: number | null }
+
+/** Before the first look: the first keys are wanted more. */
+const firstPollDelayMs = 100
+
+const backgroundIntervalMs = 10_000
+const foregroundIntervalMs = 3000
+const maxSamples = 720
+
+export class HealthMonitor {
+  readonly #poll: () => Promise<HealthPoll>
+  readonly #clock: Clock
+  readonly #samples: HealthSample[] = []
+  readonly #timer: { cancel(): void }
+  #latestPoll: Promise<HealthPoll>
+  #polledAtMs: number
+  /** Somebody is there, and no majority. */
+  hasNoQuorum = false
+
+  constructor(poll: () => Promise<HealthPoll>, clock: Clock) {
+    this.#poll = poll
+    this.#clock = clock
+    this.#polledAtMs = clock.now()
+    this.#latestPoll = pause({ clock }, firstPollDelayMs).then(() => this.#startPoll())
+    this.#latestPoll.catch(() => undefined)
+    this.#timer = clock.every(backgroundIntervalMs, () => (this.#latestPoll = this.#startPoll()))
+  }
+
+  async cluster(): Promise<ClusterHealth> {
+    // Somebody watches: they see sooner what happens.
+    if (this.#clock.now() - this.#polledAtMs > foregroundIntervalMs)
+      this.#latestPoll = this.#startPoll()
+    const { revision: _, ...cluster } = await this.#latestPoll
+    return { ...cluster, samples: this.#samples }
+  }
+
+  close(): void {
+    this.#timer.cancel()
+  }
+
+  #startPoll(): Promise<HealthPoll> {
+    const time = this.#clock.wall()
+    this.#polledAtMs = this.#clock.now()
+    const pendingPoll = this.#poll()
+    // Whoever asks is told; without anybody it is no failure.
+    pendingPoll.catch(() => undefined)
+    pendingPoll.then(
+      ({ revision, members, state }) => {
+        this.hasNoQuorum = state === 'bad' && revision !== null
+        const memberEntries = members.map(({ name, roundTripMs, raftLag, size }) => {
+          const hasResponded =
+            roundTripMs !== undefined && raftLag !== undefined && size !== undefined
+          return [name, hasResponded ? { roundTripMs, raftLag, size } : null] as const
+        })
+        this.#addSample({ time, revision, members: Object.fromEntries(memberEntries) })
+      },
+      () => this.#addSample({ time, revision: null, members: {} }),
+    )
+    return pendingPoll
+  }
+
+  #addSample(sample: HealthSample): void {
+    this.#samples.push(sample)
+    if (this.#samples.length > maxSamples) this.#samples.shift()
+  }
+}

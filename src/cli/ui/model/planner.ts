@@ -1,0 +1,355 @@
+// plans.ts: changes that somebody wants to make from a screen. Each is a plan: it is shown,
+// checked, carried out as it was shown, and can be undone. A key is written only if it is still
+// what the plan found; what others have changed meanwhile stays.
+
+import type { Connection } from '../../../connection/connect.js'
+import { type KeyRange, prefixRange } from '../../../connection/key-range.js'
+import { applyChanges, findDeniedKey } from '../../../data/keyspace/apply.js'
+import { directoryRanges, type KeyDirectory } from '../../../data/keyspace/key-directory.js'
+import { type PlannedChange, planSync } from '../../../data/keyspace/plan.js'
+import type { Source } from '../../../data/keyspace/source.js'
+import { argToBytes, bytesToArg } from '../../framework/argument.js'
+import { formatRevisionRanges, type UndoRecorder } from '../../framework/undo.js'
+import { kubectlEditHint } from '../../output/decode.js'
+import { type ChangeSummarizer, createChangeSummarizer } from './change-summary.js'
+import { commandArgs, formatSourceAt } from './equivalent-command.js'
+import type { ChangeIntent, Plan, PlanItem, WriteResult } from './protocol.js'
+import { ScreenError } from './screen-error.js'
+import { diffValues } from './value.js'
+
+interface PlannerDeps {
+  connect(): Promise<Connection>
+  /** The newest state, read anew. */
+  openLatest(): Promise<Source>
+  openAt(at: string): Promise<Source>
+  /** Keeps old values, so that an undo outlives the next compaction. */
+  newUndo(): UndoRecorder
+  formatCommand(args: readonly string[]): string
+  /** Of each call. */
+  deadlineMs: number
+}
+
+interface PreparedPlan {
+  readonly title: string
+  readonly steps: readonly PlannedChange[]
+  readonly notes: readonly string[]
+  /** What does the same; of something written, what undoes it. */
+  readonly command: string
+}
+
+/** Plans and writes that are kept, for `write` and `undo`. */
+const maxRetained = 20
+
+/** What a plan may hold. For more there is the command. */
+const maxSteps = 20_000
+const maxPlanBytes = 64 * 1024 * 1024
+
+const maxPreviewItems = 500
+
+const separator = Buffer.from('/')
+
+export class Planner {
+  readonly #deps: PlannerDeps
+  readonly #plans = new Map<number, PreparedPlan>()
+  readonly #writes = new Map<number, PreparedPlan & { undoableWrites: WriteResult }>()
+  #lastId = 0
+
+  constructor(deps: PlannerDeps) {
+    this.#deps = deps
+  }
+
+  async plan(intent: ChangeIntent): Promise<Plan> {
+    const prepared = await this.#prepare(intent)
+    const { title, steps, notes, command } = prepared
+    const id = ++this.#lastId
+    storeBounded(this.#plans, id, prepared)
+    const refusal = await this.#findRejection(steps)
+    const summarize = await createChangeSummarizer()
+    const [firstStep, ...others] = steps
+    const isSingleKey = firstStep !== undefined && others.length === 0
+    const deleted = steps.filter(({ value }) => value === undefined).length
+    return {
+      id,
+      title,
+      items: steps.slice(0, maxPreviewItems).map((step) => toPlanItem(step, summarize)),
+      lines: isSingleKey
+        ? await diffValues(firstStep.key, firstStep.before?.value, firstStep.value)
+        : [],
+      undoableWrites: steps.length - deleted,
+      deleted,
+      notes: [...notes],
+      refusal,
+      command,
+    }
+  }
+
+  async write(id: number): Promise<WriteResult> {
+    const prepared = this.#plans.get(id)
+    if (prepared === undefined) throw new ScreenError('this preview is too old: make a new one')
+    this.#plans.delete(id)
+    const connection = await this.#deps.connect()
+    const callOptions = { deadlineMs: this.#deps.deadlineMs }
+    async function* changes(): AsyncGenerator<readonly PlannedChange[]> {
+      yield prepared?.steps ?? []
+    }
+    const undo = this.#deps.newUndo()
+    const revisions = new Set<number>()
+    const { written, deleted, conflicts, denied } = await applyChanges(connection, changes(), {
+      call: callOptions,
+      leaseFor: async (lease) => String(lease),
+      onDone: () => undefined,
+      async onWritten(batch, writeInfo) {
+        revisions.add(writeInfo.revision)
+        await undo.add(
+          batch.map((change) => ({ ...change, isDeleted: change.value === undefined })),
+          writeInfo,
+        )
+      },
+    }).finally(() => undo.finish())
+    const skippedKeys = [
+      ...conflicts.map((key) => ({ key: bytesToArg(key), reason: 'changed' as const })),
+      ...denied.map((key) => ({ key: bytesToArg(key), reason: 'denied' as const })),
+    ]
+    const skippedKeySet = new Set(skippedKeys.map(({ key }) => key))
+    const steps = prepared.steps.filter(({ key }) => !skippedKeySet.has(bytesToArg(key)))
+    const command = this.#deps.formatCommand([
+      'rollback',
+      '--changes',
+      formatRevisionRanges([...revisions]),
+    ])
+    const writeId = ++this.#lastId
+    const revision = Math.max(0, ...revisions)
+    const result = {
+      id: writeId,
+      title: prepared.title,
+      undoableWrites: written,
+      deleted,
+      revision,
+      skippedKeys,
+    }
+    storeBounded(this.#writes, writeId, { ...prepared, steps, command, undoableWrites: result })
+    return result
+  }
+
+  /** What can be undone, the newest first. */
+  undoableWrites(): WriteResult[] {
+    return [...this.#writes.values()].map(({ undoableWrites }) => undoableWrites).reverse()
+  }
+
+  async #findRejection(steps: readonly PlannedChange[]): Promise<string | undefined> {
+    const connection = await this.#deps.connect()
+    for (const { key, value } of steps) {
+      const deleted = value === undefined ? { key, range_end: Buffer.alloc(0) } : undefined
+      const refusal = connection.guard?.refusal(deleted)
+      if (refusal !== undefined) return `${refusal.message}; ${refusal.hint}`
+    }
+    async function* changes(): AsyncGenerator<readonly PlannedChange[]> {
+      yield steps
+    }
+    const callOptions = { deadlineMs: this.#deps.deadlineMs }
+    const denied = await findDeniedKey(connection, changes(), callOptions)
+    return denied && `this user may not write ${bytesToArg(denied)}`
+  }
+
+  async #prepare(intent: ChangeIntent): Promise<PreparedPlan> {
+    const { formatCommand } = this.#deps
+    switch (intent.what) {
+      case 'put':
+        return this.#preparePut(intent)
+      case 'delete': {
+        const steps = await this.#deletionSteps({
+          key: argToBytes(intent.key),
+          range_end: Buffer.alloc(0),
+        })
+        if (steps.length === 0) throw new ScreenError('this key is gone already')
+        const title = `Delete ${intent.key}`
+        return {
+          title,
+          steps,
+          notes: [],
+          command: formatCommand(commandArgs(['del'], [intent.key])),
+        }
+      }
+      case 'deleteLevel': {
+        const { prefix } = intent
+        // Only what stands below, never a name that begins alike.
+        const [range] = directoryRanges({ prefix: argToBytes(prefix), separator }).slice(-1)
+        const steps = range === undefined ? [] : await this.#deletionSteps(range)
+        const title = `Delete everything below ${prefix}`
+        return {
+          title,
+          steps,
+          notes: [],
+          command: formatCommand(commandArgs(['del'], [prefix], ['--prefix'])),
+        }
+      }
+      case 'putBack':
+        return this.#prepareRestore(intent)
+      case 'undo':
+        return this.#prepareUndo(intent.write)
+    }
+  }
+
+  async #preparePut({
+    key: name,
+    value,
+    revision,
+  }: ChangeIntent & { what: 'put' }): Promise<PreparedPlan> {
+    const key = argToBytes(name)
+    const [kv] = await (await this.#deps.openLatest()).get([key])
+    if ((kv?.modRevision ?? 0) !== revision) {
+      throw new ScreenError(
+        revision === 0 ? 'this key exists already' : 'somebody else has changed this key meanwhile',
+      )
+    }
+    const lease = kv?.lease ?? 0n
+    const step = {
+      key,
+      expected: revision,
+      value: argToBytes(value),
+      lease,
+      before: copyContent(kv),
+    }
+    rejectKubernetesObjects([step])
+    const title = revision === 0 ? `New key ${name}` : `Change ${name}`
+    const args = commandArgs(['put', ...(lease === 0n ? [] : ['--ignore-lease'])], [name, value])
+    return { title, steps: [step], notes: [], command: this.#deps.formatCommand(args) }
+  }
+
+  async #deletionSteps(range: KeyRange): Promise<PlannedChange[]> {
+    const steps = new StepCollector()
+    for await (const kvs of (await this.#deps.openLatest()).pairs(range, { detail: 'values' })) {
+      for (const kv of kvs) {
+        const { modRevision: expected } = kv
+        const before = copyContent(kv)
+        steps.add({ key: Buffer.from(kv.key), before, expected, value: undefined, lease: 0n })
+      }
+    }
+    rejectKubernetesObjects(steps.all)
+    return steps.all
+  }
+
+  async #prepareRestore({
+    key,
+    prefix,
+    at,
+  }: ChangeIntent & { what: 'putBack' }): Promise<PreparedPlan> {
+    const [now, wanted] = [await this.#deps.openLatest(), await this.#deps.openAt(at)]
+    const level: KeyDirectory = { prefix: argToBytes(key ?? prefix), separator }
+    const ranges =
+      key === undefined
+        ? directoryRanges(level).slice(-1)
+        : [{ key: level.prefix, range_end: Buffer.alloc(0) }]
+    const rules = { prune: key !== undefined, onlyNew: false, leases: 'skip' } as const
+    const steps = new StepCollector()
+    const skippedCounts = { extra: 0, leased: 0 }
+    for await (const batch of planSync({ current: now, desired: wanted }, ranges, rules)) {
+      for (const change of batch) {
+        if (typeof change !== 'string') steps.add(copyChange(change))
+        else if (change === 'extra' || change === 'leased') skippedCounts[change]++
+      }
+    }
+    rejectKubernetesObjects(steps.all)
+    const notes = [
+      ...skippedKeysNote(skippedCounts.extra, ['is newer and stays', 'are newer and stay']),
+      ...skippedKeysNote(skippedCounts.leased, ['has a lease and stays', 'have a lease and stay']),
+    ]
+    // Without --prune, which looks below the key, too, a rollback leaves what is newer.
+    const deletesKey = key !== undefined && steps.all.some(({ value }) => value === undefined)
+    const childRanges = key === undefined ? [] : [prefixRange(argToBytes(`${key}/`))]
+    const counts = await Promise.all([now, wanted].map((source) => source.counts(childRanges)))
+    // It takes what is below a name along: below another separator there is nothing.
+    const separatorFlags = counts.flat().some(Boolean) ? ['--separator', '//'] : []
+    const args = deletesKey
+      ? commandArgs(['del'], [key])
+      : commandArgs(
+          ['rollback'],
+          [key ?? prefix],
+          ['--from', formatSourceAt(at), ...separatorFlags],
+        )
+    const title = `Put ${key ?? (prefix || 'all keys')} back as at ${at}`
+    return { title, steps: steps.all, notes, command: this.#deps.formatCommand(args) }
+  }
+
+  async #prepareUndo(write: number): Promise<PreparedPlan> {
+    const executedPlan = this.#writes.get(write)
+    if (executedPlan === undefined)
+      throw new ScreenError('this change is too old to be undone here')
+    const now = await (await this.#deps.openLatest()).get(executedPlan.steps.map(({ key }) => key))
+    let changedSinceCount = 0
+    const steps = executedPlan.steps.flatMap((step, index): PlannedChange[] => {
+      const kv = now[index]
+      const isUnchangedSinceWrite =
+        step.value === undefined ? kv === undefined : kv?.value.equals(step.value) === true
+      if (!isUnchangedSinceWrite) {
+        changedSinceCount++
+        return []
+      }
+      const { value, lease = 0n } = step.before ?? {}
+      const expected = kv?.modRevision ?? 0
+      return [{ key: step.key, before: copyContent(kv), expected, value, lease }]
+    })
+    const notes = skippedKeysNote(changedSinceCount, [
+      'was changed since and stays',
+      'were changed since and stay',
+    ])
+    return { title: `Undo: ${executedPlan.title}`, steps, notes, command: executedPlan.command }
+  }
+}
+
+function storeBounded<T>(entries: Map<number, T>, id: number, entry: T): void {
+  entries.set(id, entry)
+  const [oldest] = entries.keys()
+  if (entries.size > maxRetained && oldest !== undefined) entries.delete(oldest)
+}
+
+/** What is left as it is, said of one key or of several. */
+function skippedKeysNote(count: number, [singular, plural]: readonly [string, string]): string[] {
+  if (count === 0) return []
+  return [count === 1 ? `1 key ${singular}` : `${count} keys ${plural}`]
+}
+
+/** What a source gives lives only until the next batch. */
+const copyChange = ({ key, value, before, ...change }: PlannedChange): PlannedChange => ({
+  ...change,
+  key: Buffer.from(key),
+  before: copyContent(before),
+  value: value && Buffer.from(value),
+})
+
+const copyContent = (kv: PlannedChange['before']): PlannedChange['before'] =>
+  kv && { value: Buffer.from(kv.value), lease: kv.lease }
+
+class StepCollector {
+  readonly all: PlannedChange[] = []
+  #sizeBytes = 0
+
+  add(step: PlannedChange): void {
+    const { key, value, before } = step
+    this.all.push(step)
+    this.#sizeBytes += key.length + (value?.length ?? 0) + (before?.value.length ?? 0)
+    if (this.all.length <= maxSteps && this.#sizeBytes <= maxPlanBytes) return
+    throw new ScreenError(`more than ${maxSteps} keys, or too large for a screen: use the command`)
+  }
+}
+
+/** The API server checks and converts what it stores; a change behind its back does harm. */
+function rejectKubernetesObjects(steps: readonly PlannedChange[]): void {
+  for (const { key, before, value } of steps) {
+    for (const content of [before?.value, value]) {
+      const kubectlHint = content && kubectlEditHint({ key, value: content })
+      if (kubectlHint !== undefined) {
+        throw new ScreenError(`${bytesToArg(key)} is an object of Kubernetes: ${kubectlHint}`)
+      }
+    }
+  }
+}
+
+function toPlanItem({ key, before, value }: PlannedChange, summarize: ChangeSummarizer): PlanItem {
+  const mark = before === undefined ? 'added' : value === undefined ? 'deleted' : 'changed'
+  return {
+    key: bytesToArg(key),
+    mark,
+    summary: summarize({ key, before: before?.value, after: value }),
+  }
+}

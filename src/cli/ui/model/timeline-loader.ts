@@ -1,0 +1,153 @@
+// timeline.ts: every moment that can be gone to, as one thing: the revisions that the cluster still
+// has, those that its backup has, and when they were. The backup is looked at again after a while,
+// as it goes on.
+
+import { CompactedError } from '../../../connection/errors.js'
+import { openEnd } from '../../../connection/key-range.js'
+import type { BackupTimes } from '../../../data/keyspace/backup-times.js'
+import type { Source } from '../../../data/keyspace/source.js'
+import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
+import { argToBytes } from '../../framework/argument.js'
+import type { CommandContext } from '../../framework/command.js'
+import type { LiveFeed } from './live-feed.js'
+import type { Timeline as TimelineResult } from './protocol.js'
+import {
+  addObservation,
+  downsample,
+  type Interval,
+  type RevisionObservation,
+  revisionTime,
+} from './revision-times.js'
+
+/** More than the widest ruler has places. */
+const maxObservations = 2000
+
+const backupCacheMs = 10_000
+
+interface TimelineDeps {
+  readonly isCluster: boolean
+  /** What may be a backup; undefined: there is none. */
+  readonly folder: string | undefined
+  readonly live: Pick<LiveFeed, 'observations'>
+  /** A key or a prefix that this user may read. */
+  readonly path: string
+}
+
+interface BackupInfo {
+  readonly times: BackupTimes
+  readonly observations: readonly RevisionObservation[]
+  readonly problem: string | undefined
+}
+
+const noBackupTimes: BackupTimes = { covered: [], snapshots: [], samples: [] }
+
+export class TimelineLoader {
+  readonly #ctx: CommandContext
+  readonly #deps: TimelineDeps
+  #cachedBackup: { loadedAtMs: number; info: Promise<BackupInfo> } | undefined
+
+  constructor(ctx: CommandContext, deps: TimelineDeps) {
+    this.#ctx = ctx
+    this.#deps = deps
+  }
+
+  async load(source: Source): Promise<TimelineResult> {
+    const { times, problem } = await this.#backupInfo()
+    const newest = await source.revision()
+    const sourceRange = { from: await this.#oldestRevision(source), to: newest }
+    const ranges = mergeRanges([...times.covered, sourceRange])
+    const gaps = ranges
+      .slice(1)
+      .map(({ from }, index) => ({ from: ranges[index]?.to ?? 0, to: from }))
+    return {
+      oldest: Math.max(1, ranges[0]?.from ?? newest),
+      newest,
+      gaps: gaps.map(({ from, to }) => ({ from: from + 1, to: to - 1 })),
+      snapshots: [...times.snapshots],
+      observations: [...downsample(await this.#allObservations(), maxObservations)],
+      problem,
+    }
+  }
+
+  /** The first revision that the source itself has. */
+  async #oldestRevision(source: Source): Promise<number> {
+    if (!this.#deps.isCluster) return (await source.oldestRevision?.()) ?? source.revision()
+    const connection = await this.#ctx.connect()
+    const callOptions = { deadlineMs: this.#ctx.globals.commandTimeoutMs }
+    const { path } = this.#deps
+    const key = path === '' ? openEnd : argToBytes(path)
+    try {
+      // A look at one key costs nothing; a watch from the beginning may read the whole history.
+      await connection.kv.range({ key, count_only: true, revision: '1' }, callOptions)
+      return 1
+    } catch (error) {
+      if (!(error instanceof EtcdError && error.code === 'compacted')) throw error
+    }
+    const range = { key, range_end: Buffer.alloc(0) }
+    try {
+      for await (const _ of connection.pastEvents({ range, from: 1, to: 1 }, callOptions)) break
+    } catch (error) {
+      if (error instanceof CompactedError) return error.compactRevision
+      throw error
+    }
+    return source.revision()
+  }
+
+  async timeOfRevision(revision: number): Promise<Interval | undefined> {
+    return revisionTime(await this.#allObservations(), revision)
+  }
+
+  async #allObservations(): Promise<readonly RevisionObservation[]> {
+    const { observations } = await this.#backupInfo()
+    const merged = observations.map((observation) => ({ ...observation }))
+    for (const { revision, from, to } of this.#deps.live.observations) {
+      addObservation(merged, revision, from)
+      addObservation(merged, revision, to)
+    }
+    return merged
+  }
+
+  #backupInfo(): Promise<BackupInfo> {
+    const nowMs = this.#ctx.clock.now()
+    if (this.#cachedBackup === undefined || nowMs - this.#cachedBackup.loadedAtMs > backupCacheMs) {
+      this.#cachedBackup = { loadedAtMs: nowMs, info: this.#readBackup() }
+    }
+    return this.#cachedBackup.info
+  }
+
+  async #readBackup(): Promise<BackupInfo> {
+    const observations: RevisionObservation[] = []
+    const { folder, isCluster } = this.#deps
+    const noBackup = { times: noBackupTimes, observations, problem: undefined }
+    if (folder === undefined) return noBackup
+    // Most clusters have none, and the first keys do not wait for it.
+    const [{ isBackup }, { readBackupTimes }] = await Promise.all([
+      import('../../../data/keyspace/backup-source.js'),
+      import('../../../data/keyspace/backup-times.js'),
+    ])
+    try {
+      if (!(await isBackup(folder, this.#ctx.files))) {
+        // A snapshot file, or the directory of a member, is no backup and complete without one.
+        if (!isCluster) return noBackup
+        throw new Error('it is not there')
+      }
+      const times = await readBackupTimes(folder, this.#ctx)
+      for (const { revision, time } of times.samples) addObservation(observations, revision, time)
+      return { times, observations, problem: undefined }
+    } catch (error) {
+      const reason = error instanceof Error ? error.message : String(error)
+      return { times: noBackupTimes, observations, problem: `${folder} cannot be read: ${reason}` }
+    }
+  }
+}
+
+/** The oldest first; what touches is one. */
+function mergeRanges(ranges: readonly Interval[]): Interval[] {
+  const merged: Interval[] = []
+  for (const range of [...ranges].sort((a, b) => a.from - b.from)) {
+    const last = merged.at(-1)
+    if (last === undefined || range.from > last.to + 1) merged.push(range)
+    else merged.splice(-1, 1, { from: last.from, to: Math.max(last.to, range.to) })
+  }
+  return merged
+}

@@ -1,0 +1,298 @@
+// screen.ts: runs the screen: hands events to update(), asks the source what needs() says, carries
+// out what is to be done once, and draws. Whatever is under way, keys are answered at once.
+
+import type { Clock } from '../../../platform/clock.js'
+import type { Paint } from '../../output/colors.js'
+import type { SessionInfo } from '../model/protocol.js'
+import { ScreenError } from '../model/screen-error.js'
+import type { SessionPool } from '../model/session-pool.js'
+import type { SourceSession } from '../model/source-session.js'
+import type { Effect } from './actions.js'
+import { createInputDecoder } from './input-decoder.js'
+import { pendingQueries } from './queries.js'
+import { initialState, type Query, type State, type TerminalSize } from './state.js'
+import { type KeyboardStream, Terminal } from './terminal.js'
+import { type Event, update } from './update.js'
+import { renderFrame } from './view.js'
+
+export interface TerminalUiDeps {
+  readonly sessions: SessionPool
+  readonly clock: Clock
+  readonly paint: Paint
+  readonly keyboard: KeyboardStream
+  write(text: string): void
+  size(): TerminalSize
+  /** Calls back until the answer is called. */
+  onResize(callback: () => void): () => void
+  /** Stops the process, as Ctrl-Z does, and resolves when it goes on. */
+  suspend(): Promise<void>
+  /** Takes what others borrow the terminal with, for a question of their own. */
+  registerLender(lend: <T>(prompt: () => Promise<T>) => Promise<T>): void
+  /** Hands on what the user's editor makes of a value. */
+  edit<T>(
+    target: { readonly key: string; readonly value: string },
+    use: (edited: string) => Promise<T>,
+  ): Promise<T>
+  /** Aborted when the process is asked to end. */
+  readonly signal: AbortSignal
+}
+
+/** Between two looks at the members, and two tries of what has failed. */
+const tickIntervalMs = 2000
+
+/** Resolves when the user has left the screen. */
+export async function runTerminalUi(deps: TerminalUiDeps): Promise<void> {
+  const session = await deps.sessions.get(undefined)
+  const sessionInfo = await session.methods.start({})
+  const { clock, signal, onResize, size } = deps
+  if (signal.aborted) return
+  const ui = new TerminalUi(deps, { session, sessionInfo })
+  const timer = clock.every(tickIntervalMs, () => ui.dispatch({ what: 'tick', now: clock.wall() }))
+  const stopResizing = onResize(() => ui.handleResize(size()))
+  const quit = (): void => ui.stop()
+  signal.addEventListener('abort', quit)
+  try {
+    await ui.run()
+  } finally {
+    signal.removeEventListener('abort', quit)
+    stopResizing()
+    timer.cancel()
+  }
+}
+
+class TerminalUi {
+  readonly #deps: TerminalUiDeps
+  readonly #terminal: Terminal
+  readonly #stopController = new AbortController()
+  #session: SourceSession
+  /** Ends with the desk that it is about. */
+  #liveController = new AbortController()
+  /** Questions under way, by what they are about: never two of a kind. */
+  readonly #methodsInFlight = new Set<string>()
+  #state: State
+  #searchController: AbortController | undefined
+  /** A picture is about to be drawn. */
+  #isRenderScheduled = false
+  /** An editor has the terminal, or a shell. */
+  #isTerminalLent = false
+  /** What must come to its end before the screen does: a write, an editor. */
+  #pendingWork: Promise<unknown> = Promise.resolve()
+  #failure: unknown
+
+  constructor(
+    deps: TerminalUiDeps,
+    { session, sessionInfo }: { session: SourceSession; sessionInfo: SessionInfo },
+  ) {
+    this.#deps = deps
+    this.#session = session
+    this.#terminal = new Terminal(deps.keyboard, deps.write)
+    this.#state = initialState(sessionInfo, deps.size(), deps.clock.wall())
+    deps.registerLender((prompt) => this.#lendTerminal(prompt))
+  }
+
+  async run(): Promise<void> {
+    this.#terminal.acquire()
+    try {
+      this.#sendPendingQueries()
+      this.#scheduleRender()
+      void this.#subscribeToLiveUpdates()
+      await this.#readInput()
+      if (this.#failure !== undefined) throw this.#failure
+    } finally {
+      this.stop()
+      await this.#pendingWork
+      this.#terminal.release()
+    }
+  }
+
+  stop(): void {
+    this.#searchController?.abort()
+    this.#liveController.abort()
+    this.#stopController.abort()
+  }
+
+  handleResize(size: TerminalSize): void {
+    this.#terminal.clear()
+    this.dispatch({ what: 'resized', size })
+  }
+
+  dispatch(event: Event): void {
+    if (this.#stopController.signal.aborted) return
+    this.#stopOnError(() => {
+      const next = update(this.#state, event)
+      const [state, effect] = Array.isArray(next) ? next : [next]
+      const previousState = this.#state
+      this.#state = state
+      if (state.search?.text !== previousState.search?.text) this.#restartSearch()
+      if (effect !== undefined) this.#startEffect(effect)
+      this.#scheduleRender()
+    })
+  }
+
+  /** What goes wrong in here ends the screen, and the terminal is given back first. */
+  #stopOnError(work: () => void): void {
+    try {
+      work()
+    } catch (error) {
+      this.#failure = error
+      this.stop()
+    }
+  }
+
+  /** Reads keys until the end. */
+  #readInput(): Promise<void> {
+    const { keyboard } = this.#deps
+    const decodeInput = createInputDecoder((event) => this.dispatch(event))
+    const onData = (chunk: Uint8Array): void => {
+      // Somebody else has asked a question meanwhile.
+      if (!this.#isTerminalLent) decodeInput(chunk)
+    }
+    return new Promise((resolve) => {
+      const stop = (): void => {
+        keyboard.off('data', onData)
+        resolve()
+      }
+      this.#stopController.signal.addEventListener('abort', stop)
+      // The terminal is gone.
+      keyboard.once('end', () => this.stop())
+      keyboard.on('data', onData)
+    })
+  }
+
+  /** What follows from the state: the next picture, and then questions, which may load modules. */
+  #scheduleRender(): void {
+    if (this.#isRenderScheduled) return
+    this.#isRenderScheduled = true
+    // Several events of one moment make one picture.
+    setImmediate(() => {
+      this.#isRenderScheduled = false
+      if (this.#stopController.signal.aborted) return
+      this.#stopOnError(() => {
+        if (!this.#isTerminalLent) this.#terminal.draw(renderFrame(this.#state, this.#deps.paint))
+        this.#sendPendingQueries()
+      })
+    })
+  }
+
+  #sendPendingQueries(): void {
+    for (const query of pendingQueries(this.#state))
+      if (!this.#methodsInFlight.has(query.method)) void this.#sendQuery(query)
+  }
+
+  async #sendQuery(query: Query): Promise<void> {
+    const session = this.#session
+    this.#methodsInFlight.add(query.method)
+    let event: Event
+    try {
+      // The question and what is asked belong together, which the compiler cannot follow.
+      const handler = session.methods[query.method] as (params: Query['params']) => Promise<unknown>
+      event = { what: 'answered', query, result: await handler(query.params) }
+    } catch (error) {
+      const isTransient = !(error instanceof ScreenError) || error.isTransient
+      event = { what: 'failed', query, problem: errorMessage(error), isTransient }
+    }
+    this.#methodsInFlight.delete(query.method)
+    // What another source has answered is of no use here; what is needed now is asked for.
+    if (session === this.#session) this.dispatch(event)
+    else this.#stopOnError(() => this.#scheduleRender())
+  }
+
+  async #subscribeToLiveUpdates(): Promise<void> {
+    const { signal } = this.#liveController
+    try {
+      for await (const liveUpdate of this.#session.streams.live({}, signal)) {
+        if (!signal.aborted) this.dispatch({ what: 'news', liveUpdate })
+      }
+    } catch (error) {
+      this.dispatch({ what: 'said', message: errorMessage(error) })
+    }
+  }
+
+  /** One search at a time, for as long as it is on the screen. */
+  #restartSearch(): void {
+    this.#searchController?.abort()
+    const { search, prefix, at } = this.#state
+    if (search === undefined) return
+    const { text } = search
+    const controller = new AbortController()
+    this.#searchController = controller
+    const readMatches = async (): Promise<void> => {
+      const batches = this.#session.streams.find({ prefix, text, at }, controller.signal)
+      for await (const batch of batches) {
+        if (controller.signal.aborted) return
+        this.dispatch({ what: 'found', text, found: batch })
+      }
+    }
+    readMatches().catch((error) => this.dispatch({ what: 'said', message: errorMessage(error) }))
+  }
+
+  #startEffect(effect: Effect): void {
+    const completion = this.#runEffect(effect)
+      .catch((error): Event => ({ what: 'said', message: errorMessage(error) }))
+      .then((event) => event && this.dispatch(event))
+    if (effect.do === 'write' || this.#isTerminalLent)
+      this.#pendingWork = Promise.all([this.#pendingWork, completion])
+  }
+
+  /** What came of it, if there is something to tell. */
+  async #runEffect(effect: Effect): Promise<Event | undefined> {
+    const { methods } = this.#session
+    switch (effect.do) {
+      case 'plan':
+        return { what: 'planned', plan: await methods.plan(effect.intent) }
+      case 'write':
+        return { what: 'written', written: await methods.write(effect) }
+      case 'edit':
+        return this.#edit(effect)
+      case 'open':
+        return this.#openSource(effect.source)
+      case 'suspend':
+        await this.#lendTerminal(this.#deps.suspend)
+        return undefined
+      case 'copy':
+        this.#terminal.copy(effect.text)
+        return undefined
+      case 'redraw':
+        this.#terminal.clear()
+        return undefined
+      case 'quit':
+        this.stop()
+        return undefined
+    }
+  }
+
+  #edit({ key, value, revision }: Effect & { do: 'edit' }): Promise<Event> {
+    const planEdit = async (edited: string): Promise<Event> => {
+      if (edited === value) return { what: 'said', message: 'Nothing was changed' }
+      const intent = { what: 'put', key, value: edited, revision } as const
+      return { what: 'planned', plan: await this.#session.methods.plan(intent) }
+    }
+    return this.#lendTerminal(() => this.#deps.edit({ key, value }, planEdit))
+  }
+
+  async #openSource(source: string | undefined): Promise<Event> {
+    const session = await this.#deps.sessions.get(source)
+    const sessionInfo = await session.methods.start({})
+    this.#session = session
+    this.#liveController.abort()
+    this.#liveController = new AbortController()
+    void this.#subscribeToLiveUpdates()
+    return { what: 'opened', sessionInfo }
+  }
+
+  /** Somebody else has the terminal meanwhile. */
+  async #lendTerminal<T>(work: () => Promise<T>): Promise<T> {
+    this.#isTerminalLent = true
+    this.#terminal.release()
+    try {
+      return await work()
+    } finally {
+      this.#isTerminalLent = false
+      if (!this.#stopController.signal.aborted) this.#terminal.acquire()
+      this.dispatch({ what: 'resized', size: this.#deps.size() })
+    }
+  }
+}
+
+const errorMessage = (error: unknown): string =>
+  error instanceof Error ? error.message : String(error)

@@ -1,0 +1,187 @@
+// parts.tsx: small things that every view uses: icons, a command to copy, a path, a box that opens.
+import type { ComponentChildren, JSX } from 'preact'
+import { useLayoutEffect, useRef, useState } from 'preact/hooks'
+import { escapeInvisible, formatCount } from '../model/format.js'
+import { useApp } from './hooks.js'
+
+/** Strokes in a square of 14 units. */
+const icons = {
+  closed: 'M5 3.5 8.5 7 5 10.5',
+  open: 'M3.5 5 7 8.5 10.5 5',
+  lock: 'M4 6.5h6v5H4zM5.2 6.5V5a1.8 1.8 0 0 1 3.6 0v1.5',
+  copy: 'M5.5 5.5h6v6h-6zM8.5 5.5v-3h-6v6h3',
+  find: 'M9 6A3 3 0 1 1 3 6a3 3 0 0 1 6 0M8.3 8.3l3 3',
+  link: 'M7.6 4.2 9 2.9a1.6 1.6 0 0 1 2.2 2.2L9 7.3M6.4 9.8 5 11.1A1.6 1.6 0 0 1 2.8 8.9L5 6.7',
+  good: 'M3 7.5 6 10l5-6',
+  warning: 'M7 2.5 12 11H2zM7 5.8v2.400M7 9.5v.2',
+} as const
+
+export const Icon = ({ name }: { name: keyof typeof icons }): JSX.Element => (
+  <svg class="icon" viewBox="0 0 14 14" width="14" height="14" aria-hidden="true">
+    <path d={icons[name]} />
+  </svg>
+)
+
+/** Puts the focus where the arrow keys choose a key. */
+export const focusRows = (): void => document.querySelector<HTMLElement>('.rows')?.focus()
+
+export async function copyText(text: string): Promise<void> {
+  try {
+    await navigator.clipboard.writeText(text)
+  } catch {
+    // Without the permission a selection has to do.
+    const field = document.createElement('textarea')
+    field.value = text
+    document.body.append(field)
+    field.select()
+    document.execCommand('copy')
+    field.remove()
+  }
+}
+
+export function CopyButton({
+  text,
+  subject,
+  icon = 'copy',
+}: {
+  text: string
+  subject: string
+  icon?: keyof typeof icons
+}): JSX.Element {
+  const { showToast } = useApp()
+  const title = `Copy ${subject}`
+  const copy = (): void => void copyText(text).then(() => showToast(`Copied ${subject}`))
+  return (
+    <button type="button" class="quiet square" aria-label={title} title={title} onClick={copy}>
+      <Icon name={icon} />
+    </button>
+  )
+}
+
+export const CopyableCommand = ({ text }: { text: string }): JSX.Element => (
+  <div class="command">
+    <code>{escapeInvisible(text)}</code>
+    <CopyButton text={text} subject="the command" />
+  </div>
+)
+
+/** The levels that lead to a prefix, each a way back. */
+export function Breadcrumbs({ prefix }: { prefix: string }): JSX.Element {
+  const { navigate } = useApp()
+  const segments = prefix.match(/^\/?[^/]*\/|[^/]*\//g) ?? []
+  let path = ''
+  const navigateTo = (directory: string) => () =>
+    navigate({ in: directory, key: undefined, find: undefined }, true)
+  return (
+    <nav class="crumbs" aria-label="Level">
+      <button type="button" class="crumb dim" onClick={navigateTo('')}>
+        All keys
+      </button>
+      {segments.map((segment) => {
+        path += segment
+        return (
+          <button type="button" class="crumb" key={path} onClick={navigateTo(path)}>
+            {escapeInvisible(segment)}
+          </button>
+        )
+      })}
+    </nav>
+  )
+}
+
+/** A button with a box below it. Esc and a click elsewhere close the box. */
+export function Popover({
+  name,
+  label,
+  title,
+  buttonClass = '',
+  children,
+}: {
+  /** Of the key that opens it, too: see keyboard.ts. */
+  name: string
+  label: ComponentChildren
+  title: string
+  buttonClass?: string
+  children: (close: () => void) => ComponentChildren
+}): JSX.Element {
+  const [isOpen, setOpen] = useState(false)
+  const container = useRef<HTMLSpanElement>(null)
+  const button = useRef<HTMLButtonElement>(null)
+  /** Had the focus before: the list, when a letter has opened it. */
+  const previousFocus = useRef<Element | null>(null)
+  const close = (): void => {
+    setOpen(false)
+    const hadNoFocus = previousFocus.current === null || previousFocus.current === document.body
+    ;(hadNoFocus ? button.current : (previousFocus.current as HTMLElement))?.focus()
+  }
+  // With the box, not a frame later: somebody may go on typing.
+  useLayoutEffect(() => {
+    if (!isOpen) return undefined
+    previousFocus.current = document.activeElement
+    const panel = container.current?.querySelector<HTMLElement>('.box')
+    const firstControl = panel?.querySelector<HTMLElement>('input, button, a')
+    ;(firstControl ?? panel)?.focus()
+    const closeIfOutside = (event: PointerEvent): void => {
+      if (!container.current?.contains(event.target as Node)) setOpen(false)
+    }
+    addEventListener('pointerdown', closeIfOutside)
+    return () => removeEventListener('pointerdown', closeIfOutside)
+  }, [isOpen])
+  const onKeyDown = (event: KeyboardEvent): void => {
+    if (event.key !== 'Escape' || !isOpen) return
+    event.stopPropagation()
+    close()
+  }
+  return (
+    // biome-ignore lint/a11y/noStaticElementInteractions: it handles Esc events from its children.
+    <span class="opening" ref={container} onKeyDown={onKeyDown}>
+      <button
+        type="button"
+        class={buttonClass}
+        ref={button}
+        data-opens={name}
+        title={title}
+        aria-expanded={isOpen}
+        onClick={() => setOpen(!isOpen)}
+      >
+        {label}
+      </button>
+      {isOpen && (
+        <div class="box" tabIndex={-1}>
+          {children(close)}
+        </div>
+      )}
+    </span>
+  )
+}
+
+/** A table that may be wider than its place. It takes the focus, so that keys can scroll it. */
+export const ScrollArea = ({
+  label,
+  children,
+}: {
+  label: string
+  children: ComponentChildren
+}): JSX.Element => (
+  // biome-ignore lint/a11y/noNoninteractiveTabindex: it must be focusable to scroll by keyboard.
+  <section class="scroll" aria-label={label} tabIndex={0}>
+    {children}
+  </section>
+)
+
+/** What cannot be shown, with the reason, in the place where it would be. */
+export const ErrorMessage = ({
+  error,
+  children,
+}: {
+  error: Error
+  children?: ComponentChildren
+}): JSX.Element => (
+  <div class="blank" role="alert">
+    <h2>This cannot be shown now</h2>
+    <p class="wrap">{escapeInvisible(error.message)}</p>
+    {children}
+  </div>
+)
+
+export const formatKeyCount = (count: number): string => formatCount(count, 'key')

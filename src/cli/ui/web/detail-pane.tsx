@@ -1,0 +1,363 @@
+// detail.tsx: the chosen key: its value as it reads best and as it is stored, its history, two
+// moments side by side; and when something is changed, the editor and the plan.
+import type { JSX } from 'preact'
+import { useEffect, useState } from 'preact/hooks'
+import { shellQuote } from '../../framework/shell-quote.js'
+import {
+  escapeInvisible,
+  formatAge,
+  formatCount,
+  formatSize,
+  formatTime,
+  splitKey,
+} from '../model/format.js'
+import type { KeyChange, KeyHistory, ValueDetails } from '../model/protocol.js'
+import { revisionTime } from '../model/revision-times.js'
+import { formatMoment } from '../model/timeline-scale.js'
+import { CopyButton, copyText, ErrorMessage } from './components.js'
+import { DiffView } from './diff-view.js'
+import { DirectorySummary } from './directory-summary.js'
+import { highlightSyntax } from './highlight.js'
+import { isJsonEqual, useApp, useQuery } from './hooks.js'
+import { Editor, PlanView } from './plan.js'
+import { momentToRestore } from './route.js'
+
+export function DetailPane(): JSX.Element {
+  const { route, intent, editing, revision, liveUpdate } = useApp()
+  // The editor stays, wherever somebody looks meanwhile.
+  const editedValue = editing === 'new' ? undefined : editing
+  const { key, at } = editedValue ? { key: editedValue.key, at: undefined } : route
+  const [revealedKey, setRevealedKey] = useState<string>()
+  const isRevealed = key !== undefined && revealedKey === key
+  const mayHaveChanged =
+    liveUpdate?.rows === undefined || liveUpdate.rows.some((row) => row.key === key)
+  const params = key === undefined ? undefined : { key, at, isRevealed }
+  const query = useQuery('value', params, mayHaveChanged && revision)
+  const value = query.result
+  if (editing === 'new') return <Editor value={undefined} />
+  if (editedValue)
+    return <Editor value={(isJsonEqual(query.params, params) && value) || editedValue} />
+  if (intent !== undefined) return <PlanView />
+  if (key === undefined) return <DirectorySummary />
+  if (query.error !== undefined) return <ErrorMessage error={query.error} />
+  return (
+    <section class="detail" aria-label="Value">
+      <KeyHeader name={key} value={isJsonEqual(query.params, params) ? value : undefined} />
+      {query.isSlow && <p class="late">Reading the value…</p>}
+      {value?.isMasked ? (
+        <div class="blank">
+          <p>This is a secret.</p>
+          <button type="button" onClick={() => setRevealedKey(key)}>
+            Show it
+          </button>
+        </div>
+      ) : (
+        <ValueContent value={value} mayExist={value !== undefined || query.params === undefined} />
+      )}
+      <HistoryList name={key} />
+    </section>
+  )
+}
+
+function KeyHeader({
+  name,
+  value,
+}: {
+  name: string
+  value: ValueDetails | undefined
+}): JSX.Element {
+  const { sessionInfo, navigate, timeline } = useApp()
+  const [directory, baseName] = splitKey(name)
+  const time = value && timeline && revisionTime(timeline.observations, value.revision)
+  const facts = value && [
+    value.kind,
+    formatSize(value.size),
+    `revision ${value.revision}`,
+    time && formatAge(time.to, Date.now()),
+    value.lease && `lease ${value.lease.id}`,
+  ]
+  return (
+    <>
+      <header>
+        <h1>
+          <span class="dim">{escapeInvisible(directory)}</span>
+          {escapeInvisible(baseName)}
+        </h1>
+        <CopyButton text={name} subject="the key" />
+        <CopyButton
+          text={`${sessionInfo.command} ui ${shellQuote(name)}`}
+          subject="a command that shows this to others"
+          icon="link"
+        />
+        <button
+          type="button"
+          class="quiet square narrow"
+          aria-label="Back to the list"
+          onClick={() => navigate({ key: undefined })}
+        >
+          ✕
+        </button>
+      </header>
+      <p class="facts">
+        {facts?.filter(Boolean).map((fact) => (
+          <span key={fact}>{fact}</span>
+        ))}
+      </p>
+      {value !== undefined && <ValueActions value={value} />}
+    </>
+  )
+}
+
+function MissingKey(): JSX.Element {
+  const { route, timeline } = useApp()
+  const { at } = route
+  const now = Date.now()
+  return (
+    <div class="blank">
+      <h2>No such key</h2>
+      <p>
+        It does not exist {at && timeline ? `at ${formatMoment(at, timeline, now)}` : 'now'}. What
+        is known of its past is below.
+      </p>
+    </div>
+  )
+}
+
+/** What can be done with the value. In the past it can only be put back. */
+function ValueActions({ value }: { value: ValueDetails }): JSX.Element {
+  const { sessionInfo, route, navigate, showToast, setEditing, setIntent, history } = useApp()
+  const { key, revision, stored, isText, managedBy } = value
+  const { at } = route
+  const restoreMoment = momentToRestore(route)
+  const canChange = sessionInfo.canWrite && managedBy === undefined
+  const change = history.result?.changes.find((candidate) => candidate.revision === revision)
+  /** With what was there before the last change; a second time ends it. */
+  const toggleComparison = (): void => {
+    const from = String(change?.from ?? Math.max(1, revision - 1))
+    navigate({ from: route.from === undefined ? from : undefined, to: undefined })
+  }
+  const copy = (): void => void copyText(stored).then(() => showToast('Copied the value'))
+  return (
+    <div class="tools">
+      <button
+        type="button"
+        data-does="compare"
+        aria-pressed={route.from !== undefined}
+        onClick={toggleComparison}
+      >
+        Compare
+      </button>
+      <button type="button" data-does="copy-value" onClick={copy}>
+        Copy
+      </button>
+      {canChange && at === undefined && isText && (
+        <button type="button" data-does="edit" onClick={() => setEditing(value)}>
+          Edit
+        </button>
+      )}
+      {canChange && at === undefined && (
+        <button type="button" data-does="delete" onClick={() => setIntent({ what: 'delete', key })}>
+          Delete…
+        </button>
+      )}
+      {canChange && restoreMoment !== undefined && (
+        <button
+          type="button"
+          title="Put back the value of that change or moment (b)"
+          onClick={() => setIntent({ what: 'putBack', key, prefix: '', at: restoreMoment })}
+        >
+          Put back…
+        </button>
+      )}
+    </div>
+  )
+}
+
+function ValueContent({
+  value,
+  mayExist,
+}: {
+  value: ValueDetails | undefined
+  mayExist: boolean
+}): JSX.Element {
+  const { route, timeline } = useApp()
+  const [showsStored, setShowsStored] = useState(false)
+  const { key = '', at, from, to } = route
+  const [older, newer] = [from ?? at, from === undefined ? undefined : to]
+  const isComparing = older !== undefined && !(showsStored && from === undefined)
+  const params = isComparing ? { key, from: older, to: newer } : undefined
+  const { result: difference, error } = useQuery('difference', params)
+  if (error !== undefined) return <ErrorMessage error={error} />
+  const hasTabs = value?.decoded !== undefined || (at !== undefined && from === undefined)
+  const momentLabel = at && timeline ? formatMoment(at, timeline, Date.now()) : at
+  const tabNames =
+    at === undefined ? ['Decoded', 'As stored'] : ['Then and now', `At ${momentLabel}`]
+  return (
+    <>
+      {hasTabs && from === undefined && (
+        <div class="tabs" role="tablist">
+          {tabNames.map((name, index) => (
+            <button
+              type="button"
+              role="tab"
+              key={name}
+              aria-selected={showsStored === (index === 1)}
+              onClick={() => setShowsStored(index === 1)}
+            >
+              {name}
+            </button>
+          ))}
+        </div>
+      )}
+      {/* biome-ignore lint/a11y/noNoninteractiveTabindex: it must be focusable to scroll by keyboard. */}
+      <section class="shown" tabIndex={0} aria-label="The value">
+        {isComparing ? (
+          difference !== undefined && <DiffView difference={difference} />
+        ) : (
+          <ValueText
+            value={value}
+            showsStored={showsStored && at === undefined}
+            mayExist={mayExist}
+          />
+        )}
+      </section>
+    </>
+  )
+}
+
+function ValueText({
+  value,
+  showsStored,
+  mayExist,
+}: {
+  value: ValueDetails | undefined
+  showsStored: boolean
+  mayExist: boolean
+}): JSX.Element | null {
+  /** Of which value somebody has asked for the end, too. */
+  const [expandedValue, setExpandedValue] = useState<ValueDetails>()
+  if (value === undefined) return mayExist ? null : <MissingKey />
+  const fullText = showsStored ? value.stored : (value.decoded ?? value.stored)
+  const text = expandedValue === value ? fullText : truncateText(fullText)
+  const isObject = !showsStored && value.decoded !== undefined
+  return (
+    <>
+      {value.imageUrl !== undefined && !showsStored && (
+        <img class="picture" src={value.imageUrl} alt={`${value.kind} that is stored here`} />
+      )}
+      <div class={value.isText || isObject ? 'code' : 'code bytes'}>
+        {text
+          .replace(/\n$/, '')
+          .split('\n')
+          .map((line, index) => (
+            <div key={index}>
+              <i>{index + 1}</i>
+              <span>
+                {isObject ? highlightSyntax(escapeInvisible(line)) : escapeInvisible(line)}
+              </span>
+            </div>
+          ))}
+      </div>
+      {text.length < fullText.length && (
+        <p class="cut">
+          The first {formatSize(text.length)} of {formatSize(fullText.length)}.{' '}
+          <button type="button" onClick={() => setExpandedValue(value)}>
+            Show all
+          </button>
+        </p>
+      )}
+      {value.isTruncated && (
+        <p class="cut">The rest is not shown: get the key with the command below.</p>
+      )}
+    </>
+  )
+}
+
+/** A browser takes seconds for more, and nobody reads it. */
+const [maxInitialLength, maxInitialLines] = [100_000, 2000]
+
+function truncateText(text: string): string {
+  let end = 0
+  for (let line = 0; line < maxInitialLines && end >= 0 && end < maxInitialLength; line++) {
+    end = text.indexOf('\n', end) + 1 || text.length
+    if (end === text.length) break
+  }
+  return text.slice(0, Math.min(end, maxInitialLength))
+}
+
+function HistoryList({ name }: { name: string }): JSX.Element | null {
+  const { route, navigate, history } = useApp()
+  const { result, error, params } = history
+  const [anchor, setAnchor] = useState<number>()
+  useEffect(() => setAnchor(undefined), [name])
+  if (error !== undefined || result === undefined || params?.key !== name) return null
+  const { changes } = result
+  /** One: what it did. With Shift: what all from the last one on did together. */
+  const selectChange = (index: number, extendsSelection: boolean): void => {
+    const anchorIndex = extendsSelection && anchor !== undefined ? anchor : index
+    const [newer, older] = [
+      changes[Math.min(index, anchorIndex)],
+      changes[Math.max(index, anchorIndex)],
+    ]
+    if (newer === undefined || older === undefined) return
+    setAnchor(anchorIndex)
+    navigate({ from: String(older.from), to: String(newer.to) })
+  }
+  const isSelected = ({ revision, from, to }: KeyChange): boolean => {
+    if (route.from === undefined) return false
+    const [first, last] = [Number(route.from), Number(route.to ?? Number.POSITIVE_INFINITY)]
+    return first === last ? from === first && to === last : revision > first && revision <= last
+  }
+  const onKeyDown = (event: KeyboardEvent): void => {
+    const items = [...(event.currentTarget as HTMLElement).querySelectorAll<HTMLElement>('.change')]
+    const index = items.indexOf(document.activeElement as HTMLElement)
+    const step = { ArrowDown: 1, ArrowUp: -1, Enter: 0 }[event.key]
+    if (step === undefined) return
+    items[index + step]?.focus()
+    selectChange(index + step, event.shiftKey)
+    event.preventDefault()
+    event.stopPropagation()
+  }
+  return (
+    <section class="history" aria-label="History">
+      <h2>
+        History <span class="dim">{formatCount(changes.length, 'change')}</span>
+        <span class="grow" />
+        {route.from !== undefined && <span class="dim">Shift takes several</span>}
+      </h2>
+      <div role="listbox" aria-label="Changes" onKeyDown={onKeyDown}>
+        {changes.map((change, index) => (
+          // biome-ignore lint/a11y/useKeyWithClickEvents: the list handles keyboard events.
+          <div
+            class={isSelected(change) ? 'change in' : 'change'}
+            key={change.revision}
+            role="option"
+            tabIndex={index === 0 ? 0 : -1}
+            aria-selected={isSelected(change)}
+            onClick={(event) => selectChange(index, event.shiftKey)}
+          >
+            <span class="rail" />
+            <span class="number">{change.revision}</span>
+            <span class="dim">
+              {change.isApproximate && 'by '}
+              {change.time && formatTime(change.time, Date.now())}
+            </span>
+            <span class="words">{escapeInvisible(change.summary)}</span>
+          </div>
+        ))}
+      </div>
+      <OlderChangesNote history={result} />
+    </section>
+  )
+}
+
+const OlderChangesNote = ({
+  history: { isTruncated, isCompacted },
+}: {
+  history: KeyHistory
+}): JSX.Element | null =>
+  isTruncated || isCompacted ? (
+    <p class="older">
+      {isTruncated ? 'Older changes are not shown' : 'Older changes are compacted'}
+    </p>
+  ) : null

@@ -1,0 +1,80 @@
+// difference.tsx: two versions of a value, line by line; side by side where there is room.
+import type { JSX } from 'preact'
+import { useRef } from 'preact/hooks'
+import { toDiffLines, toSideBySide } from '../model/diff-lines.js'
+import { escapeInvisible } from '../model/format.js'
+import type { ValueComparison } from '../model/protocol.js'
+import { revisionTime } from '../model/revision-times.js'
+import { formatRevisionTime } from '../model/timeline-scale.js'
+import { highlightChange } from './highlight.js'
+import { useApp, useWidth } from './hooks.js'
+
+/** A browser takes seconds for more. `tsctl diff` has all. */
+const maxLines = 2000
+
+/** So wide that both sides are read beside each other. */
+const minSideBySideWidth = 760
+
+export function DiffView({
+  difference: { lines, from, to },
+}: {
+  difference: ValueComparison
+}): JSX.Element {
+  const { timeline } = useApp()
+  const container = useRef<HTMLDivElement>(null)
+  const isWide = useWidth(container) >= minSideBySideWidth
+  const diffLines = toDiffLines(lines).slice(0, maxLines)
+  const revisionLabel = (revision: number): string => {
+    const time = timeline && revisionTime(timeline.observations, revision)
+    return `${revision}${time ? ` ${formatRevisionTime(time, Date.now())}` : ''}`
+  }
+  const isUnchanged = lines.every(({ mark }) => mark === ' ')
+  return (
+    <div ref={container}>
+      <p class="ends">
+        {from === 0 ? 'not there' : revisionLabel(from)} <span class="dim">→</span>{' '}
+        {to === 0 ? 'not there' : revisionLabel(to)}
+        {isUnchanged && from > 0 && to > 0 && ': the same value'}
+      </p>
+      {isWide && !isUnchanged ? (
+        <SideBySideDiff lines={diffLines} />
+      ) : (
+        <UnifiedDiff lines={diffLines} />
+      )}
+    </div>
+  )
+}
+
+type Lines = ReturnType<typeof toDiffLines>
+
+export const UnifiedDiff = ({ lines }: { lines: Lines }): JSX.Element => (
+  <div class="code">
+    {lines.map((line, rowIndex) => (
+      <div key={rowIndex} class={line && classByMark[line.mark]}>
+        <i>{line?.mark === '-' ? '−' : line?.mark}</i>
+        <span>{line === undefined ? '⋯' : highlightChange(line, escapeInvisible)}</span>
+      </div>
+    ))}
+  </div>
+)
+
+const classByMark = { '+': 'added', '-': 'deleted', ' ': '' } as const
+
+const SideBySideDiff = ({ lines }: { lines: Lines }): JSX.Element => (
+  <div class="code sides">
+    {toSideBySide(lines).map((sides, rowIndex) => (
+      <div key={rowIndex}>
+        {(sides ?? ['⋯', '⋯']).map((side, index) => {
+          if (side === undefined) return <span class="none" key={index} />
+          if (typeof side === 'string') return <span key={index}>{side}</span>
+          return (
+            <span key={index} class={classByMark[side.mark]}>
+              <i>{index === 0 ? side.before : side.after}</i>
+              <span>{highlightChange(side, escapeInvisible)}</span>
+            </span>
+          )
+        })}
+      </div>
+    ))}
+  </div>
+)

@@ -1,0 +1,245 @@
+// levels.tsx: the tree of names on the left. A level is asked for when it is opened; how many keys
+// it has, or what has changed there since a moment, comes later and holds nothing up.
+import type { JSX } from 'preact'
+import { useEffect, useRef, useState } from 'preact/hooks'
+import { escapeInvisible, formatNumber } from '../model/format.js'
+import type { ChangeCounts } from '../model/protocol.js'
+import { Icon } from './components.js'
+import { useApp, useQuery } from './hooks.js'
+
+export function DirectoryTree(): JSX.Element {
+  const { sessionInfo, route, navigate } = useApp()
+  const [expanded, setExpanded] = useState<ReadonlySet<string>>(
+    () => new Set(ancestorDirectories(route.in)),
+  )
+  useEffect(() => {
+    setExpanded((previous) => new Set([...previous, ...ancestorDirectories(route.in)]))
+  }, [route.in])
+  const root = sessionInfo.prefix === '' || route.in === '' ? '' : sessionInfo.prefix
+  const select = (prefix: string): void => {
+    setExpanded((previous) => new Set([...previous, prefix]))
+    navigate({ view: 'keys', in: prefix, key: undefined, find: undefined }, true)
+  }
+  const toggle = (prefix: string): void => {
+    const next = new Set(expanded)
+    if (!next.delete(prefix)) next.add(prefix)
+    setExpanded(next)
+  }
+  return (
+    <div
+      class="levels"
+      role="tree"
+      aria-label="Levels"
+      onKeyDown={(event) => handleTreeKey(event, toggle)}
+    >
+      <RootNode path={root} onSelect={select} />
+      <Branch prefix={root} depth={0} expanded={expanded} onSelect={select} onToggle={toggle} />
+    </div>
+  )
+}
+
+function RootNode({
+  path,
+  onSelect,
+}: {
+  path: string
+  onSelect(prefix: string): void
+}): JSX.Element {
+  const { at } = useApp().route
+  // What has changed is told for each level. All of them together would be one more look at all.
+  const renderCount = useCountBadges(at === undefined ? [path] : undefined)
+  const name = path === '' ? 'All keys' : path
+  return <TreeNode path={path} name={name} depth={0} badge={renderCount(0)} onSelect={onSelect} />
+}
+
+interface BranchProps {
+  prefix: string
+  depth: number
+  expanded: ReadonlySet<string>
+  onSelect(prefix: string): void
+  onToggle(prefix: string): void
+}
+
+function Branch({ prefix, depth, expanded, onSelect, onToggle }: BranchProps): JSX.Element | null {
+  const { route, liveUpdate, isReady } = useApp()
+  const params = isReady ? { prefix, at: route.at } : undefined
+  // A new name is rare: the whole level is asked for again only when a list has to be, too.
+  const { result } = useQuery(
+    'levels',
+    params,
+    liveUpdate?.rows === undefined && liveUpdate?.revision,
+  )
+  const renderCount = useCountBadges(result?.names)
+  if (result === undefined) return null
+  return (
+    <>
+      {result.names.map((path, index) => (
+        <div key={path} role="none">
+          <TreeNode
+            path={path}
+            name={path.slice(prefix.length).replace(/(.)\/$/, '$1')}
+            depth={depth}
+            badge={renderCount(index)}
+            isOpen={expanded.has(path)}
+            onSelect={onSelect}
+            onToggle={onToggle}
+          />
+          {expanded.has(path) && (
+            <Branch
+              prefix={path}
+              depth={depth + 1}
+              expanded={expanded}
+              onSelect={onSelect}
+              onToggle={onToggle}
+            />
+          )}
+        </div>
+      ))}
+      {result.isTruncated && (
+        <p class="dim more">
+          {result.names.length === 0 ? 'Very many keys' : 'There may be more: find them with /'}
+        </p>
+      )}
+    </>
+  )
+}
+
+interface TreeNodeProps {
+  path: string
+  name: string
+  depth: number
+  badge: JSX.Element
+  isOpen?: boolean
+  onSelect(prefix: string): void
+  onToggle?: (prefix: string) => void
+}
+
+function TreeNode({
+  path,
+  name,
+  depth,
+  badge,
+  isOpen,
+  onSelect,
+  onToggle,
+}: TreeNodeProps): JSX.Element {
+  const { sessionInfo, route } = useApp()
+  const isSelected = route.in === path
+  const isProtected = sessionInfo.protected.some(
+    (protectedPrefix) => path !== '' && path.startsWith(protectedPrefix),
+  )
+  return (
+    // biome-ignore lint/a11y/useKeyWithClickEvents: the tree handles keyboard events.
+    <div
+      class="level"
+      role="treeitem"
+      tabIndex={isSelected ? 0 : -1}
+      aria-level={depth + 1}
+      aria-selected={isSelected}
+      aria-expanded={isOpen}
+      data-path={path}
+      title={escapeInvisible(path)}
+      style={{ '--depth': String(depth) }}
+      onClick={() => onSelect(path)}
+    >
+      {onToggle !== undefined && (
+        // biome-ignore lint/a11y/useKeyWithClickEvents: the tree handles keyboard events.
+        // biome-ignore lint/a11y/noStaticElementInteractions: the enclosing tree item is interactive.
+        <span
+          class="turn"
+          onClick={(event) => {
+            event.stopPropagation()
+            onToggle(path)
+          }}
+        >
+          <Icon name={isOpen ? 'open' : 'closed'} />
+        </span>
+      )}
+      <span class="name">{escapeInvisible(name)}</span>
+      {isProtected && <Icon name="lock" />}
+      {badge}
+    </div>
+  )
+}
+
+/** More keys take a while to count: not after every write. */
+const largeDirectoryKeys = 20_000
+
+/** How many keys there are below each name, or have changed: one question for all of them. */
+function useCountBadges(prefixes: string[] | undefined): (index: number) => JSX.Element {
+  const { route, revision, isReady, writes } = useApp()
+  const { at } = route
+  const largestCount = useRef(0)
+  const version = Math.floor(revision / (largestCount.current > largeDirectoryKeys ? 100 : 1))
+  const requestedPrefixes = isReady && prefixes && prefixes.length > 0 ? prefixes : undefined
+  const countsQuery = useQuery(
+    'counts',
+    at ? undefined : requestedPrefixes && { prefixes: requestedPrefixes, at },
+    version,
+  )
+  largestCount.current = Math.max(0, ...(countsQuery.result?.counts ?? []))
+  // That compares all keys: only after what was changed from here.
+  const changeParams = at && requestedPrefixes ? { prefixes: requestedPrefixes, at } : undefined
+  const changesQuery = useQuery('marks', changeParams, writes.length)
+  return (index) => {
+    if (at !== undefined) {
+      const changeCounts = changesQuery.result?.marks[index]
+      return <span class="marks">{changeCounts && <ChangeCountBadges marks={changeCounts} />}</span>
+    }
+    const count = countsQuery.result?.counts[index]
+    return <span class="count">{count === undefined ? '…' : formatNumber(count)}</span>
+  }
+}
+
+const ChangeCountBadges = ({ marks }: { marks: ChangeCounts }): JSX.Element => (
+  <>
+    {marks.changed > 0 && <span class="changed">~{formatNumber(marks.changed)}</span>}
+    {marks.added > 0 && <span class="added">+{formatNumber(marks.added)}</span>}
+    {marks.deleted > 0 && <span class="deleted">−{formatNumber(marks.deleted)}</span>}
+  </>
+)
+
+function ancestorDirectories(prefix: string): string[] {
+  const directories: string[] = []
+  for (
+    let slashIndex = prefix.indexOf('/', 1);
+    slashIndex > 0;
+    slashIndex = prefix.indexOf('/', slashIndex + 1)
+  ) {
+    directories.push(prefix.slice(0, slashIndex + 1))
+  }
+  return directories.slice(0, -1)
+}
+
+/** As in every tree: up and down, right opens, left closes or goes to the level above. */
+function handleTreeKey(event: KeyboardEvent, toggle: (prefix: string) => void): void {
+  const tree = event.currentTarget as HTMLElement
+  const items = [...tree.querySelectorAll<HTMLElement>('[role=treeitem]')]
+  const index = items.indexOf(event.target as HTMLElement)
+  const item = items[index]
+  if (item === undefined) return
+  const { path = '' } = item.dataset
+  const isOpen = item.ariaExpanded
+  const depth = Number(item.ariaLevel)
+  const actions: Record<string, () => void> = {
+    ArrowDown: () => items[index + 1]?.focus(),
+    ArrowUp: () => items[index - 1]?.focus(),
+    Home: () => items[0]?.focus(),
+    End: () => items.at(-1)?.focus(),
+    Enter: () => item.click(),
+    ' ': () => item.click(),
+    ArrowRight: () => (isOpen === 'false' ? toggle(path) : items[index + 1]?.focus()),
+    ArrowLeft() {
+      if (isOpen === 'true') return toggle(path)
+      items
+        .slice(0, index)
+        .findLast((candidate) => Number(candidate.ariaLevel) < depth)
+        ?.focus()
+    },
+  }
+  const action = Object.hasOwn(actions, event.key) ? actions[event.key] : undefined
+  if (action === undefined) return
+  event.preventDefault()
+  event.stopPropagation()
+  action()
+}

@@ -1,0 +1,237 @@
+// head.tsx: which cluster or file this is, at which moment; the four views; whether the page can
+// write.
+import type { JSX } from 'preact'
+import { useState } from 'preact/hooks'
+import { escapeInvisible, formatCount, formatTime } from '../model/format.js'
+import { formatRevisionTime, momentShortcuts } from '../model/timeline-scale.js'
+import { callMethod } from './api-client.js'
+import { CopyableCommand, focusRows, Icon, Popover } from './components.js'
+import { useApp, useQuery } from './hooks.js'
+import { shortcutHelp } from './shortcuts.js'
+import { SourcePicker } from './source-picker.js'
+
+const views = [
+  ['keys', 'Keys'],
+  ['space', 'Space'],
+  ['cluster', 'Cluster'],
+  ['access', 'Access'],
+] as const
+
+export function Header(): JSX.Element {
+  const { sessionInfo, route, navigate } = useApp()
+  const availableViews = views.filter(
+    ([id]) => sessionInfo.kind === 'cluster' || id === 'keys' || id === 'space',
+  )
+  return (
+    <header class="head">
+      <h1 class="word">tsctl</h1>
+      <span class="where">
+        <SourceMenu />
+        <span class="dim">@</span>
+        <MomentMenu />
+      </span>
+      <nav aria-label="Views">
+        {availableViews.map(([id, name], index) => (
+          <button
+            type="button"
+            key={id}
+            aria-current={route.view === id ? 'page' : undefined}
+            title={`${name} (${index + 1})`}
+            onClick={() => navigate({ view: id }, true)}
+          >
+            {name}
+          </button>
+        ))}
+      </nav>
+      <span class="grow" />
+      <WritesMenu />
+      <WriteModeIndicator />
+      <Popover name="keys" label="?" title="Keys of this page (?)" buttonClass="quiet">
+        {() => (
+          <>
+            <h3>Keys</h3>
+            <dl class="keys">
+              {shortcutHelp.map(([keys, description]) => [
+                <dt key={keys}>
+                  {keys.split(' ').map((key) => (
+                    <kbd key={key}>{key}</kbd>
+                  ))}
+                </dt>,
+                <dd key={description}>{description}</dd>,
+              ])}
+            </dl>
+          </>
+        )}
+      </Popover>
+    </header>
+  )
+}
+
+function SourceMenu(): JSX.Element {
+  const { sessionInfo, openSource, cluster } = useApp()
+  const { result, error } = cluster
+  const state = error !== undefined ? 'bad' : (result?.state ?? 'good')
+  const label = (
+    <>
+      <i class={`dot ${state}`} /> <span>{escapeInvisible(sessionInfo.name)}</span>{' '}
+      <Icon name="open" />
+    </>
+  )
+  return (
+    <Popover name="source" label={label} title="Another cluster or backup (c)">
+      {(close) => (
+        <>
+          {result && (
+            <p class="about dim">
+              {escapeInvisible(sessionInfo.name)}: {result.verdict}
+            </p>
+          )}
+          <SourcePicker
+            current={sessionInfo.from ?? sessionInfo.name}
+            onSelect={(source) => {
+              close()
+              openSource(source === '' ? undefined : source)
+            }}
+          />
+          <div class="about">
+            <p>A file, or the directory of a stopped member, has a page of its own:</p>
+            <CopyableCommand text="tsctl ui --from backup.db" />
+          </div>
+        </>
+      )}
+    </Popover>
+  )
+}
+
+function MomentMenu(): JSX.Element {
+  const { route } = useApp()
+  const { at } = route
+  const { result } = useQuery('moment', at === undefined ? undefined : { at })
+  const time = result?.revision === Number(at) ? result?.time : undefined
+  const label = (
+    <>
+      {at ?? 'now'} {time && <span class="time">{formatRevisionTime(time, Date.now())}</span>}{' '}
+      <Icon name="open" />
+    </>
+  )
+  const buttonClass = at === undefined ? '' : 'past'
+  return (
+    <Popover name="moment" label={label} title="Another moment (@)" buttonClass={buttonClass}>
+      {(close) => <MomentPicker onClose={close} />}
+    </Popover>
+  )
+}
+
+function MomentPicker({ onClose }: { onClose(): void }): JSX.Element {
+  const { navigate, revision, timeline } = useApp()
+  const [problem, setProblem] = useState('')
+  const selectMoment = (at: string | undefined): void => {
+    onClose()
+    focusRows()
+    navigate({ at, from: undefined, to: undefined }, true)
+  }
+  const resolveMoment = (at: string): void => {
+    callMethod('moment', { at }).then(
+      ({ revision: resolvedRevision }) =>
+        selectMoment(resolvedRevision >= revision ? undefined : String(resolvedRevision)),
+      (error: Error) => setProblem(error.message),
+    )
+  }
+  const now = Date.now()
+  return (
+    <>
+      <input
+        class="mono"
+        aria-label="Moment"
+        placeholder={`${revision - 1}, 14:05, 20m, 2026-12-24 08:00`}
+        onKeyDown={(event) => {
+          if (event.key === 'Enter') resolveMoment(event.currentTarget.value.trim())
+        }}
+      />
+      {problem !== '' && (
+        <p class="bad wrap" role="alert">
+          {escapeInvisible(problem)}
+        </p>
+      )}
+      <button type="button" class="choice" onClick={() => selectMoment(undefined)}>
+        Now <span class="dim mono">{revision}</span>
+      </button>
+      {timeline !== undefined &&
+        momentShortcuts(timeline, now).map(({ name, revision: shortcutRevision, time }) => (
+          <button
+            type="button"
+            class="choice"
+            key={name}
+            onClick={() => selectMoment(String(shortcutRevision))}
+          >
+            {name}
+            <span class="dim mono">
+              {shortcutRevision} {time !== undefined && formatTime(time, now)}
+            </span>
+          </button>
+        ))}
+      {timeline?.problem !== undefined && (
+        <p class="bad wrap">{escapeInvisible(timeline.problem)}</p>
+      )}
+    </>
+  )
+}
+
+/** What was changed from here, each with its way back. */
+function WritesMenu(): JSX.Element | null {
+  const { writes, setIntent } = useApp()
+  if (writes.length === 0) return null
+  const label = (
+    <>
+      {formatCount(writes.length, 'change')} made here <Icon name="open" />
+    </>
+  )
+  return (
+    <Popover name="writes" label={label} title="Changes made here" buttonClass="quiet">
+      {(close) =>
+        writes.map((write) => (
+          <div class="choice" key={write.id}>
+            <span>
+              {escapeInvisible(write.title)} <span class="dim mono">{write.revision}</span>
+            </span>
+            <button
+              type="button"
+              onClick={() => {
+                close()
+                setIntent({ what: 'undo', write: write.id })
+              }}
+            >
+              Undo…
+            </button>
+          </div>
+        ))
+      }
+    </Popover>
+  )
+}
+
+function WriteModeIndicator(): JSX.Element {
+  const { sessionInfo } = useApp()
+  if (sessionInfo.canWrite) return <b class="writes">Can write</b>
+  return (
+    <Popover name="mode" label="Read only" title="What this page may do" buttonClass="quiet">
+      {() => (
+        <div class="about">
+          <p>
+            <b>This page cannot change anything.</b>
+          </p>
+          {sessionInfo.refusal !== undefined && <p>{escapeInvisible(sessionInfo.refusal)}</p>}
+          {sessionInfo.refusal === undefined && sessionInfo.kind === 'cluster' && (
+            <>
+              <p>
+                With --write it can. Every change is then shown before it is made, and can be
+                undone.
+              </p>
+              <CopyableCommand text={`${sessionInfo.command} ui --write`} />
+            </>
+          )}
+        </div>
+      )}
+    </Popover>
+  )
+}

@@ -1,0 +1,223 @@
+// list.tsx: the keys of a level, or those that a search has found: what stands above and below the
+// rows, and where there are none.
+import type { JSX } from 'preact'
+import { useLayoutEffect, useRef, useState } from 'preact/hooks'
+import { escapeInvisible, formatNumber, formatTime, splitKey } from '../model/format.js'
+import { isFullyLoaded, type Listing, loadedRows, rowCount } from '../model/listing.js'
+import { revisionTime } from '../model/revision-times.js'
+import { formatMoment } from '../model/timeline-scale.js'
+import { callMethod, isRetryable } from './api-client.js'
+import {
+  Breadcrumbs,
+  CopyableCommand,
+  ErrorMessage,
+  focusRows,
+  formatKeyCount,
+  Icon,
+} from './components.js'
+import { useApp } from './hooks.js'
+import { RowList } from './row-list.js'
+import type { RowListState } from './use-listing.js'
+
+interface ListPaneProps {
+  /** In a narrow window the levels are behind a button. */
+  isTreeOpen: boolean
+  onToggleTree(): void
+}
+
+export function ListPane({ isTreeOpen, onToggleTree }: ListPaneProps): JSX.Element {
+  const { route, rowList } = useApp()
+  const { listing, search, error, isLoaded, retry } = rowList
+  const count = rowCount(listing)
+  const isEmpty = isLoaded && count === 0 && search?.isDone !== false
+  return (
+    <section class="list" aria-label="Keys">
+      <div class="bar">
+        <button
+          type="button"
+          class="quiet square tree-button"
+          aria-label="Levels"
+          aria-expanded={isTreeOpen}
+          onClick={onToggleTree}
+        >
+          <Icon name="open" />
+        </button>
+        <Breadcrumbs prefix={route.in} />
+        <SearchField />
+      </div>
+      {route.at !== undefined && <ChangesSinceBar at={route.at} />}
+      {error !== undefined && (
+        <ErrorMessage error={error}>
+          {!isRetryable(error) && (
+            <button type="button" onClick={retry}>
+              Try again
+            </button>
+          )}
+        </ErrorMessage>
+      )}
+      {error === undefined && (isEmpty ? <EmptyState /> : <RowList />)}
+      <div class="tail">
+        {!isLoaded && !error && <span class="awaited">Reading…</span>}
+        {isLoaded &&
+          !error &&
+          (search === undefined ? formatRowCount(listing) : formatSearchProgress(count, search))}
+        <span class="grow" />
+        <AllChangesButton />
+      </div>
+    </section>
+  )
+}
+
+/** What does not exist any more is found among what has changed since the history begins. */
+function AllChangesButton(): JSX.Element | null {
+  const { route, navigate, timeline } = useApp()
+  if (route.at !== undefined || route.find !== undefined || timeline === undefined) return null
+  const { oldest, newest, observations } = timeline
+  if (oldest >= newest) return null
+  const time = revisionTime(observations, oldest) ?? revisionTime(observations, oldest + 1)
+  return (
+    <button
+      type="button"
+      class="quiet"
+      title="Keys that are not as they were at the oldest moment that is known"
+      onClick={() => navigate({ at: String(oldest), isOnlyChanged: true, key: undefined }, true)}
+    >
+      changes since {time === undefined ? `revision ${oldest}` : formatTime(time.to, Date.now())}
+    </button>
+  )
+}
+
+const formatRowCount = (listing: Listing): string =>
+  `${formatKeyCount(rowCount(listing))}${listing.hasMore ? ' so far, more below' : ''}`
+
+const formatSearchProgress = (
+  count: number,
+  { scannedCount, isDone }: NonNullable<RowListState['search']>,
+): string =>
+  `${formatKeyCount(count)} found${isDone ? ' among' : ', looked at'} ${formatNumber(scannedCount)}`
+
+/** What has become of the level since a moment. */
+function ChangesSinceBar({ at }: { at: string }): JSX.Element {
+  const { route, sessionInfo, navigate, setIntent, rowList, timeline } = useApp()
+  const { listing, error } = rowList
+  const isLoaded = rowList.isLoaded && error === undefined
+  const changedCount = loadedRows(listing).filter(({ mark }) => mark !== undefined).length
+  const since = timeline === undefined ? `revision ${at}` : formatMoment(at, timeline, Date.now())
+  return (
+    <div class="bar past">
+      <span>
+        Since <b>{since}</b>
+        {isLoaded &&
+          `: ${changedCount === 0 ? 'nothing here has' : formatNumber(changedCount)} changed`}
+        {isLoaded && !isFullyLoaded(listing) && ', as far as it was read'}
+      </span>
+      <label>
+        <input
+          type="checkbox"
+          checked={route.isOnlyChanged === true}
+          onChange={() => navigate({ isOnlyChanged: route.isOnlyChanged ? undefined : true })}
+        />
+        only those
+      </label>
+      {sessionInfo.canWrite && changedCount > 0 && (
+        <button
+          type="button"
+          onClick={() => setIntent({ what: 'putBack', key: undefined, prefix: route.in, at })}
+        >
+          Put back…
+        </button>
+      )}
+    </div>
+  )
+}
+
+/** Finds what is typed, and goes to a path. */
+function SearchField(): JSX.Element {
+  const { route, navigate, showToast } = useApp()
+  const field = useRef<HTMLInputElement>(null)
+  const { in: prefix, find = '' } = route
+  // A path is no search: it stands in the field alone.
+  const [inputText, setInputText] = useState(find)
+  // At once: a letter that is typed meanwhile would be lost.
+  useLayoutEffect(() => setInputText(find), [find, prefix])
+  const goToPath = async (path: string): Promise<void> => {
+    focusRows()
+    const keyDetails = await callMethod('value', { key: path, at: route.at })
+    if (keyDetails !== undefined)
+      return navigate({ in: splitKey(path)[0], key: path, find: undefined }, true)
+    const directory = path.endsWith('/') ? path : `${path}/`
+    const { counts } = await callMethod('counts', { prefixes: [directory], at: route.at })
+    if (counts[0]) navigate({ in: directory, key: undefined, find: undefined }, true)
+    else showToast(`There is no key and no level ${path}`)
+  }
+  const onKeyDown = (event: KeyboardEvent): void => {
+    const { value } = event.currentTarget as HTMLInputElement
+    if (event.key === 'Escape' && value === '') field.current?.blur()
+    if (event.key !== 'Enter' && event.key !== 'ArrowDown') return
+    event.preventDefault()
+    if (value.startsWith('/'))
+      void goToPath(value).catch((error: Error) => showToast(error.message))
+    else focusRows()
+  }
+  return (
+    <label class="search">
+      <Icon name="find" />
+      <input
+        id="find"
+        ref={field}
+        type="search"
+        value={inputText}
+        placeholder={
+          prefix === '' ? 'Find, or type a /path' : `Find below ${escapeInvisible(prefix)}`
+        }
+        aria-label="Find keys and values, or go to a path"
+        spellcheck={false}
+        autocomplete="off"
+        onInput={({ currentTarget: { value } }) => {
+          setInputText(value)
+          if (!value.startsWith('/')) navigate({ find: value === '' ? undefined : value })
+        }}
+        onKeyDown={onKeyDown}
+      />
+    </label>
+  )
+}
+
+function EmptyState(): JSX.Element {
+  const { route, sessionInfo, navigate } = useApp()
+  const { find, in: prefix, at, isOnlyChanged } = route
+  if (find !== undefined) {
+    return (
+      <div class="blank">
+        <h2>Nothing has “{escapeInvisible(find)}”</h2>
+        <p>Names and values below {escapeInvisible(prefix) || '/'} were looked at.</p>
+        {prefix !== '' && (
+          <button type="button" onClick={() => navigate({ in: '' }, true)}>
+            Look at all keys
+          </button>
+        )}
+      </div>
+    )
+  }
+  if (prefix !== '' || at !== undefined || sessionInfo.kind === 'file') {
+    return (
+      <div class="blank">
+        <h2>No keys here</h2>
+        <p>
+          {isOnlyChanged
+            ? 'Nothing has changed since then.'
+            : 'Nothing is stored below this level.'}
+        </p>
+      </div>
+    )
+  }
+  return (
+    <div class="blank">
+      <h2>No keys yet</h2>
+      <p>New keys appear here at once:</p>
+      <CopyableCommand text={`${sessionInfo.command} put /app/name shop`} />
+      <p>To import settings from a file:</p>
+      <CopyableCommand text={`${sessionInfo.command} import settings.yaml --to-prefix /app`} />
+    </div>
+  )
+}

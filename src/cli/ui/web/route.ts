@@ -1,0 +1,73 @@
+// address.ts: what is on the screen, as the part of the address behind the #: it can be copied,
+// goes back and forth with the browser, and survives a reload.
+//
+//     #keys?in=/app/&key=/app/mode&at=1800
+import type { ViewLocation } from '../model/equivalent-command.js'
+
+export interface Route extends ViewLocation {
+  /** Another source than the page was started for: see screen/desks.ts. */
+  readonly of?: string | undefined
+}
+
+/** What a change left, rather than what was there before it, and the older side of a comparison. */
+export const momentToRestore = ({ to, from, at }: Route): string | undefined => to ?? from ?? at
+
+const views = ['keys', 'space', 'cluster', 'access'] as const
+
+export function parseRoute(hash: string): Route {
+  const [name = '', query = ''] = hash.replace(/^#/, '').split('?')
+  const params = new Map<string, string>()
+  for (const part of query.split('&')) {
+    const [field = '', value = ''] = part.split('=')
+    if (field !== '') params.set(field, decodeParam(value))
+  }
+  const param = (field: string) => params.get(field)
+  return {
+    view: views.find((view) => view === name) ?? 'keys',
+    in: param('in') ?? '',
+    ...(params.has('of') && { of: param('of') }),
+    ...(params.has('key') && { key: param('key') }),
+    ...(params.has('at') && { at: param('at') }),
+    ...(params.has('from') && { from: param('from') }),
+    ...(params.has('to') && { to: param('to') }),
+    ...(params.has('find') && { find: param('find') }),
+    ...(params.has('only') && { isOnlyChanged: true }),
+    ...(params.has('who') && { who: param('who') }),
+    ...(params.has('may') && { may: param('may') === 'write' ? 'write' : 'read' }),
+  }
+}
+
+export function formatRoute({ view, isOnlyChanged, ...fields }: Route): string {
+  const parts = Object.entries({ ...fields, only: isOnlyChanged ? '1' : undefined })
+    .filter(([, value]) => value !== undefined && value !== '')
+    .map(([field, value]) => `${field}=${encodeParam(String(value))}`)
+  return `#${view}${parts.length > 0 ? `?${parts.join('&')}` : ''}`
+}
+
+/** Slashes stay, so that people can read it. A byte that is no text is %HH, as every other one. */
+const encodeParam = (text: string): string =>
+  text.replace(/[\udc80-\udcff]|[^\udc80-\udcff]+/gu, (part) => {
+    const code = part.charCodeAt(0)
+    if (part.length === 1 && code >= 0xdc80 && code <= 0xdcff) {
+      return `%${(code - 0xdc00).toString(16).padStart(2, '0')}`
+    }
+    return encodeURIComponent(part).replaceAll('%2F', '/')
+  })
+
+function decodeParam(text: string): string {
+  try {
+    return decodeURIComponent(text)
+  } catch {
+    // Some bytes are no text: each of those stands for itself.
+    return text.replace(/(%[0-9a-f]{2})+/gi, (run) => {
+      try {
+        return decodeURIComponent(run)
+      } catch {
+        return run.replace(/%(..)/g, (_, hex) => {
+          const byte = Number.parseInt(hex, 16)
+          return String.fromCharCode(byte < 0x80 ? byte : 0xdc00 + byte)
+        })
+      }
+    })
+  }
+}

@@ -1,0 +1,332 @@
+// rows.tsx: keys with their values, so that eighty settings are read without a click. Only the rows
+// in sight are on the page, however many there are.
+import type { JSX } from 'preact'
+import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
+import {
+  escapeInvisible,
+  formatAge,
+  formatSize,
+  parentDirectory,
+  splitKey,
+} from '../model/format.js'
+import { indexOfKey, rowCount, rowsBetween } from '../model/listing.js'
+import type { ChangeKind, Preview, Row, Timeline } from '../model/protocol.js'
+import { revisionTime } from '../model/revision-times.js'
+import { formatMoment } from '../model/timeline-scale.js'
+import { useApp } from './hooks.js'
+import type { Route } from './route.js'
+import { useVirtualScroll } from './virtual-scroll.js'
+
+const rowHeight = 24
+
+/** Rows above and below those in sight, for whoever scrolls fast. */
+const overscanRows = 10
+
+/** Where a list has to be so that a row is in sight, below the heads. */
+function scrollTopToReveal(
+  index: number,
+  { top, height }: { top: number; height: number },
+): number {
+  const rowTop = index * rowHeight
+  return Math.min(rowTop, Math.max(top, rowTop + 2 * rowHeight - height))
+}
+
+/** The rows in sight, and the chosen one if it is among those that are here. */
+function useViewport(container: { readonly current: HTMLElement | null }) {
+  const { route, rowList, isReady } = useApp()
+  const { listing, search, setVisibleRange, isLoaded } = rowList
+  const selectedIndex = route.key === undefined ? undefined : indexOfKey(listing, route.key)
+  const height = container.current?.clientHeight ?? innerHeight
+  const overscan = isReady ? overscanRows : 0
+  const count = rowCount(listing)
+  const isGrowing = listing.hasMore || search?.isDone === false
+  const scrolling = useVirtualScroll(container, {
+    height: count * rowHeight,
+    initialTop: () => Math.max(0, (selectedIndex ?? 0) * rowHeight - height / 2),
+  })
+  const { top, scrollTo } = scrolling
+  const first = Math.max(0, Math.floor(top / rowHeight) - overscan)
+  const last = Math.min(count, first + Math.ceil(height / rowHeight) + 2 * overscan)
+  useEffect(() => setVisibleRange(first, last), [first, last, setVisibleRange])
+  const listId = JSON.stringify([route.in, route.find, route.isOnlyChanged])
+  const selectionId = JSON.stringify([listId, route.at, route.key])
+  const lastScrolled = useRef({ list: '', place: '' })
+  useLayoutEffect(() => {
+    if (!isLoaded) return
+    // It begins where its row is in the middle.
+    let targetTop = ['', listId].includes(lastScrolled.current.list) ? top : 0
+    lastScrolled.current.list = listId
+    // What is chosen comes into sight once: whoever scrolls on is not brought back.
+    if (selectedIndex !== undefined && lastScrolled.current.place !== selectionId) {
+      targetTop = scrollTopToReveal(selectedIndex, {
+        top: targetTop,
+        height: container.current?.clientHeight ?? height,
+      })
+      lastScrolled.current.place = selectionId
+    }
+    scrollTo(targetTop)
+  }, [selectionId, selectedIndex === undefined, isLoaded])
+  const rows = rowsBetween(listing, { from: first, to: last })
+  const reveal = (index: number): void => scrollTo(scrollTopToReveal(index, { top, height }))
+  const pageRows = Math.floor(height / rowHeight) - 2
+  return { scrolling, reveal, first, rows, selectedIndex, pageRows, count, isGrowing }
+}
+
+/** Chooses rows by their place. Whoever is faster than the rows gets there once they have come. */
+function useRowSelection({ scrolling, reveal, count, isGrowing }: ReturnType<typeof useViewport>) {
+  const { route, navigate, rowList } = useApp()
+  const { listing, isLoaded, setVisibleRange } = rowList
+  const [pendingMove, setPendingMove] = useState<{ index: number; route: Route }>()
+  const pendingIndex = pendingMove?.route === route ? pendingMove.index : undefined
+  const rowAt = (index: number): Row | undefined => {
+    if (!isLoaded || (index >= count && isGrowing)) return undefined
+    const rowIndex = Math.max(0, Math.min(count - 1, index))
+    return rowsBetween(listing, { from: rowIndex, to: rowIndex + 1 })[0]
+  }
+  const select = ({ key }: Row): void =>
+    navigate({ key, from: undefined, to: undefined }, route.key === undefined)
+  const moveTo = (index: number): void => {
+    const row = rowAt(index)
+    setPendingMove(row === undefined ? { index, route } : undefined)
+    if (row === undefined) return
+    select(row)
+    // It may have been chosen before, and out of sight since.
+    const rowIndex = indexOfKey(listing, row.key)
+    if (rowIndex !== undefined) reveal(rowIndex)
+  }
+  useLayoutEffect(() => {
+    if (pendingIndex === undefined || !isLoaded) return
+    // What is looked at comes next.
+    const rowIndex = Math.max(0, Math.min(pendingIndex, count))
+    scrolling.scrollTo(rowIndex * rowHeight)
+    setVisibleRange(rowIndex, rowIndex + 1)
+    if (rowAt(pendingIndex) !== undefined) moveTo(pendingIndex)
+  })
+  return { select, moveTo, pendingIndex, cancelMove: () => setPendingMove(undefined) }
+}
+
+export function RowList(): JSX.Element {
+  const { route, navigate, liveUpdate, timeline } = useApp()
+  const container = useRef<HTMLDivElement>(null)
+  const viewport = useViewport(container)
+  const { scrolling, first, rows, selectedIndex, pageRows, count, isGrowing } = viewport
+  const { select, moveTo, pendingIndex, cancelMove } = useRowSelection(viewport)
+  // Focus has a place from the beginning on, and after a look at another view.
+  useLayoutEffect(() => {
+    if (document.activeElement === document.body) container.current?.focus()
+  }, [])
+  const isPast = route.at !== undefined
+  const goToParent = (): void =>
+    navigate({ in: parentDirectory(route.in), key: undefined, find: undefined }, true)
+  const isNew = ({ key, revision }: Row): boolean =>
+    liveUpdate?.rows?.some(
+      (changedRow) => changedRow.key === key && changedRow.revision === revision,
+    ) === true
+  return (
+    <div
+      class="rows"
+      ref={container}
+      role="listbox"
+      tabIndex={0}
+      aria-label="Keys"
+      aria-activedescendant={selectedIndex === undefined ? undefined : 'chosen-row'}
+      onScroll={scrolling.onScroll}
+      onWheel={cancelMove}
+      onKeyDown={(event) => {
+        const from =
+          pendingIndex === undefined || pendingIndex === Infinity
+            ? (selectedIndex ?? -1)
+            : pendingIndex
+        handleListKey(event, { from, pageRows, moveTo, goToParent })
+      }}
+    >
+      <div class={isPast ? 'heads past' : 'heads'} role="presentation">
+        {isPast && <span />}
+        <span>Name</span>
+        <span>{route.at === undefined ? 'Value' : pastColumnTitle(route.at, timeline)}</span>
+        {isPast ? <span>Now</span> : <span class="figure wide">Size</span>}
+        {!isPast && <span class="figure">Changed</span>}
+      </div>
+      <div class="space" role="presentation" style={{ height: `${scrolling.height}px` }}>
+        {rows.map(
+          (row, index) =>
+            row !== undefined && (
+              <KeyRow
+                key={row.key}
+                row={row}
+                position={first + index + 1}
+                count={isGrowing ? -1 : count}
+                top={(first + index) * rowHeight - scrolling.shift}
+                isSelected={row.key === route.key}
+                isPast={isPast}
+                isNew={isNew(row)}
+                previousKey={rows[index - 1]?.key}
+                lastChangeText={timeline === undefined ? '' : formatLastChange(row, timeline)}
+                onSelect={() => select(row)}
+              />
+            ),
+        )}
+      </div>
+    </div>
+  )
+}
+
+const pastColumnTitle = (at: string, timeline: Timeline | undefined): string =>
+  timeline === undefined ? 'Then' : formatMoment(at, timeline, Date.now())
+
+/** When it was; where nobody knows, the revision. What is older than the history says nothing. */
+function formatLastChange({ revision }: Row, { oldest, observations }: Timeline): string {
+  const time = revisionTime(observations, revision)
+  if (time !== undefined) return formatAge(time.to, Date.now())
+  return revision > oldest ? String(revision) : ''
+}
+
+interface ListNavigation {
+  /** The index of the chosen row; -1: there is none. */
+  readonly from: number
+  readonly pageRows: number
+  moveTo(index: number): void
+  goToParent(): void
+}
+
+function handleListKey(
+  event: KeyboardEvent,
+  { from, pageRows, moveTo, goToParent }: ListNavigation,
+): void {
+  // Ctrl Enter writes, and Alt ← is the browser's.
+  if (event.ctrlKey || event.metaKey || event.altKey) return
+  const focusValue = (): void => document.querySelector<HTMLElement>('.shown')?.focus()
+  const actions: Readonly<Record<string, () => void>> = {
+    ArrowDown: () => moveTo(from + 1),
+    ArrowUp: () => moveTo(from - 1),
+    PageDown: () => moveTo(from + pageRows),
+    PageUp: () => moveTo(from - pageRows),
+    Home: () => moveTo(0),
+    End: () => moveTo(Infinity),
+    Enter: focusValue,
+    ArrowRight: focusValue,
+    ArrowLeft: goToParent,
+    Backspace: goToParent,
+  }
+  const action = Object.hasOwn(actions, event.key) ? actions[event.key] : undefined
+  if (action === undefined) return
+  event.preventDefault()
+  event.stopPropagation()
+  action()
+}
+
+interface KeyRowProps {
+  row: Row
+  /** From 1, among `count`; -1: nobody knows how many. */
+  position: number
+  count: number
+  top: number
+  isSelected: boolean
+  isPast: boolean
+  isNew: boolean
+  /** The key above, whose folder need not be read again. */
+  previousKey: string | undefined
+  lastChangeText: string
+  onSelect(): void
+}
+
+const changeSymbols: Readonly<Record<ChangeKind, string>> = {
+  added: '+',
+  changed: '~',
+  deleted: '−',
+}
+
+function KeyRow({
+  row,
+  position,
+  count,
+  top,
+  isSelected,
+  isPast,
+  isNew,
+  previousKey,
+  lastChangeText,
+  onSelect,
+}: KeyRowProps): JSX.Element {
+  const { route } = useApp()
+  const { key, mark, value, oldValue } = row
+  const [folder] = splitKey(key.slice(route.in.length))
+  const name = key.slice(route.in.length + folder.length)
+  const repeatsFolder =
+    previousKey !== undefined && splitKey(previousKey.slice(route.in.length))[0] === folder
+  const className = [isPast ? 'row past' : 'row', mark ?? '', isNew ? 'new' : ''].join(' ')
+  return (
+    // biome-ignore lint/a11y/useKeyWithClickEvents: the list handles keyboard events.
+    // biome-ignore lint/a11y/useFocusableInteractive: the list uses aria-activedescendant.
+    <div
+      class={className}
+      role="option"
+      id={isSelected ? 'chosen-row' : undefined}
+      aria-selected={isSelected}
+      aria-posinset={position}
+      aria-setsize={count}
+      title={escapeInvisible(key)}
+      style={{ top: `${top}px` }}
+      onClick={onSelect}
+    >
+      {isPast && (
+        <span class="mark" title={mark}>
+          {mark && changeSymbols[mark]}
+        </span>
+      )}
+      <span class="key">
+        {folder !== '' && (
+          <span class={`folder${repeatsFolder ? ' again' : ''}${folder.length > 4 ? ' long' : ''}`}>
+            <bdi>{highlightMatch(escapeInvisible(folder), route.find)}</bdi>
+          </span>
+        )}
+        <span class="base">{highlightMatch(escapeInvisible(name) || '(no name)', route.find)}</span>
+      </span>
+      {isPast && <ValuePreview value={oldValue} placeholder="not there yet" />}
+      {isPast ? (
+        <span class="now">
+          {mark !== undefined && <ValuePreview value={value} placeholder="deleted" />}
+        </span>
+      ) : (
+        <ValuePreview value={value} placeholder="deleted" find={route.find} />
+      )}
+      {!isPast && <span class="figure wide">{formatSize(row.size)}</span>}
+      {!isPast && <span class="figure">{lastChangeText}</span>}
+    </div>
+  )
+}
+
+function ValuePreview({
+  value,
+  placeholder,
+  find,
+}: {
+  value: Preview | undefined
+  placeholder: string
+  find?: string | undefined
+}): JSX.Element {
+  if (value === undefined) return <span class="value note">{placeholder}</span>
+  const { text, isDescription } = value
+  return (
+    <span class={isDescription ? 'value note' : 'value'}>
+      {highlightMatch(escapeInvisible(text), isDescription ? undefined : find)}
+    </span>
+  )
+}
+
+/** With what was looked for marked. */
+function highlightMatch(text: string, find: string | undefined): JSX.Element | string {
+  const matchStart = find ? text.toLowerCase().indexOf(find.toLowerCase()) : -1
+  if (find === undefined || matchStart < 0) return text
+  const matchEnd = matchStart + find.length
+  // What is far behind would not be in sight.
+  const leadingText =
+    matchStart > 24 ? `…${text.slice(matchStart - 16, matchStart)}` : text.slice(0, matchStart)
+  return (
+    <>
+      {leadingText}
+      <mark>{text.slice(matchStart, matchEnd)}</mark>
+      {text.slice(matchEnd)}
+    </>
+  )
+}

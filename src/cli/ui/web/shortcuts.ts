@@ -1,0 +1,142 @@
+// keyboard.ts: the letters of the page, which are those of `tsctl browse`. What has the focus
+// handles its own keys first: lists move by arrows, fields take letters.
+
+import { copyText } from './components.js'
+import type { AppState } from './hooks.js'
+import { momentToRestore } from './route.js'
+
+/** For the box behind `?`. */
+export const shortcutHelp: readonly (readonly [keys: string, what: string])[] = [
+  ['/', 'find, or go to a path'],
+  ['j k ↓ ↑', 'next key, previous key'],
+  ['g G', 'first key, last key'],
+  ['Enter →', 'into the value'],
+  ['← Backspace', 'the level above'],
+  ['h', 'history'],
+  ['D', 'compare'],
+  ['[ ]', 'earlier change, later change'],
+  ['@', 'another moment'],
+  ['c', 'another cluster or backup'],
+  ['y Y', 'copy the value, copy the key'],
+  ['e n d u', 'edit, new, delete, undo'],
+  ['b', 'put back the value of that change or moment'],
+  ['1 2 3 4', 'the views'],
+  ['Esc', 'back'],
+]
+
+const findElement = (selector: string): HTMLElement | null => document.querySelector(selector)
+
+/** As if the key had been pressed there. */
+function dispatchKey(selector: string, key: string): void {
+  findElement(selector)?.dispatchEvent(new KeyboardEvent('keydown', { key, bubbles: true }))
+}
+
+/** Looks for what is still to come. */
+const elementObserver = new MutationObserver(() => tryPendingAction())
+let tryPendingAction = (): void => undefined
+
+/**
+ * Acts on an element as soon as it is there: people are faster than answers. The next key, or a
+ * click, ends the wait.
+ */
+function whenRendered(selector: string, ...methods: readonly ('click' | 'focus')[]): void {
+  tryPendingAction = () => {
+    const target = findElement(selector)
+    if (target === null) return
+    elementObserver.disconnect()
+    for (const method of methods) target[method]()
+  }
+  elementObserver.observe(document.body, { childList: true, subtree: true })
+  tryPendingAction()
+}
+addEventListener('pointerdown', () => elementObserver.disconnect())
+
+export function handleShortcut(event: KeyboardEvent, app: AppState): void {
+  elementObserver.disconnect()
+  const { key, target, ctrlKey, metaKey, altKey } = event
+  const isTyping = /^(INPUT|TEXTAREA|SELECT)$/.test((target as Element | null)?.tagName ?? '')
+  if ((ctrlKey || metaKey) && key === 'Enter') findElement('[data-does=write]')?.click()
+  else if (key === 'Escape') goBack(app)
+  if (key === 'Escape' || isTyping || ctrlKey || metaKey || altKey) return
+  const actions = shortcutActions(app)
+  const action = Object.hasOwn(actions, key) ? actions[key] : undefined
+  if (action === undefined) return
+  event.preventDefault()
+  action()
+}
+
+/** One step: the change, the search, the comparison, the moment, the key. */
+function goBack({ route, navigate, intent, setIntent, editing, setEditing }: AppState): void {
+  if (editing !== undefined) setEditing(undefined)
+  else if (intent !== undefined) setIntent(undefined)
+  else if (route.view !== 'keys') navigate({ view: 'keys' }, true)
+  else if (route.find !== undefined) navigate({ find: undefined })
+  else if (route.from !== undefined) navigate({ from: undefined, to: undefined })
+  else if (route.at !== undefined) navigate({ at: undefined }, true)
+  else if (route.key !== undefined) navigate({ key: undefined })
+  findElement('.rows')?.focus()
+}
+
+function shortcutActions(app: AppState): Readonly<Record<string, () => void>> {
+  const { route, navigate, showToast, writes } = app
+  const showView = (name: (typeof route)['view']) => (): void => navigate({ view: name }, true)
+  const openMenu = (name: string) => (): void => findElement(`[data-opens=${name}]`)?.click()
+  const clickButton = (name: string) => (): void => whenRendered(`[data-does=${name}]`, 'click')
+  const ifWritable = (action: () => void) => (): void => {
+    const reason = readOnlyReason(app)
+    if (reason !== undefined) showToast(reason)
+    else if (route.at !== undefined) showToast('This is the past: go back to now to change keys')
+    else action()
+  }
+  return {
+    '/'() {
+      navigate({ view: 'keys' }, true)
+      whenRendered('#find', 'focus')
+    },
+    '@': openMenu('moment'),
+    c: openMenu('source'),
+    '?': openMenu('keys'),
+    '1': showView('keys'),
+    '2': showView('space'),
+    '3': showView('cluster'),
+    '4': showView('access'),
+    '[': () => dispatchKey('.scale', 'ArrowLeft'),
+    ']': () => dispatchKey('.scale', 'ArrowRight'),
+    j: () => dispatchKey('.rows', 'ArrowDown'),
+    k: () => dispatchKey('.rows', 'ArrowUp'),
+    g: () => dispatchKey('.rows', 'Home'),
+    G: () => dispatchKey('.rows', 'End'),
+    h: () => whenRendered('.history .change', 'focus', 'click'),
+    D: clickButton('compare'),
+    y: clickButton('copy-value'),
+    Y() {
+      if (route.key !== undefined) void copyText(route.key).then(() => showToast('Copied the key'))
+    },
+    e: ifWritable(clickButton('edit')),
+    n: ifWritable(() => app.setEditing('new')),
+    d: ifWritable(() => {
+      if (route.key !== undefined) app.setIntent({ what: 'delete', key: route.key })
+      else if (route.in !== '') app.setIntent({ what: 'deleteLevel', prefix: route.in })
+    }),
+    b() {
+      const at = momentToRestore(route)
+      const reason = readOnlyReason(app)
+      if (reason !== undefined) showToast(reason)
+      else if (at === undefined)
+        showToast('First choose what to put back: h for a change, @ for a moment')
+      else app.setIntent({ what: 'putBack', key: route.key, prefix: route.in, at })
+    },
+    u: ifWritable(() => {
+      const [lastWrite] = writes
+      if (lastWrite === undefined) showToast('Nothing was changed here')
+      else app.setIntent({ what: 'undo', write: lastWrite.id })
+    }),
+  }
+}
+
+function readOnlyReason({ sessionInfo }: AppState): string | undefined {
+  if (sessionInfo.refusal !== undefined) return sessionInfo.refusal
+  return sessionInfo.canWrite
+    ? undefined
+    : 'This page can only read. Start it with --write to change keys'
+}

@@ -1,0 +1,225 @@
+// ruler.tsx: every moment that can be gone to, drawn: see screen/ruler.ts. It shows only what the
+// page knows anyway: when the keys in the list were changed, what its own watch saw, the history of
+// the chosen key, and what the backup tells.
+import type { JSX } from 'preact'
+import { useMemo, useRef, useState } from 'preact/hooks'
+import { formatTime } from '../model/format.js'
+import { loadedRows } from '../model/listing.js'
+import type { Timeline } from '../model/protocol.js'
+import { revisionTime } from '../model/revision-times.js'
+import {
+  distinctPositions,
+  formatMoment,
+  nextChange,
+  positionOf,
+  revisionAt,
+  type TimelineScale,
+  timelineLabels,
+} from '../model/timeline-scale.js'
+import { useApp, useWidth } from './hooks.js'
+
+const height = 32
+/** Of the compacted part, which has no room for more. */
+const compactedWidth = 40
+/** Of `22 Dec 14:05`, with its distance. */
+const labelWidth = 78
+
+export function TimelineBar(): JSX.Element {
+  const { route, timeline } = useApp()
+  const className = route.at === undefined ? 'ruler' : 'ruler past'
+  return (
+    <section class={className} aria-label="Moments">
+      {timeline === undefined || timeline.newest <= timeline.oldest ? (
+        <span class="scale" />
+      ) : (
+        <TimelineSlider timeline={timeline} />
+      )}
+      <TimelineStatus />
+    </section>
+  )
+}
+
+function TimelineSlider({ timeline }: { timeline: Timeline }): JSX.Element {
+  const { route, navigate } = useApp()
+  const container = useRef<HTMLDivElement>(null)
+  const [hoveredRevision, setHoveredRevision] = useState<number>()
+  const width = useWidth(container)
+  const { oldest, newest } = timeline
+  const scale: TimelineScale = {
+    oldest,
+    newest,
+    offset: compactedWidth,
+    length: width - compactedWidth - 8,
+  }
+  const changes = useChangeRevisions()
+  const at = route.at === undefined ? newest : Number(route.at)
+  const selectRevision = (to: number): void => {
+    const next = to >= newest ? undefined : String(Math.max(oldest, to))
+    if (next === route.at) return
+    navigate({ at: next, from: undefined, to: undefined }, route.at === undefined)
+  }
+  const revisionUnderPointer = ({ clientX }: PointerEvent): number => {
+    const left = container.current?.getBoundingClientRect().left ?? 0
+    return revisionAt(scale, clientX - left, [...changes.key, ...changes.directory])
+  }
+  const onKeyDown = (event: KeyboardEvent): void => {
+    const stops = changes.key.length > 0 ? changes.key : changes.directory
+    const step = (direction: 1 | -1): number =>
+      nextChange(scale, { at, changes: stops, step: direction })
+    const next = {
+      ArrowLeft: () => step(-1),
+      ArrowRight: () => step(1),
+      Home: () => oldest,
+      End: () => newest,
+    }[event.key]
+    if (next === undefined) return
+    event.preventDefault()
+    event.stopPropagation()
+    selectRevision(next())
+  }
+  const revisionLabel = (revision: number): string => {
+    const text = formatMoment(String(revision), timeline, Date.now())
+    return text.startsWith('revision') ? text : `${revision}  ${text}`
+  }
+  return (
+    <div
+      class="scale"
+      ref={container}
+      role="slider"
+      tabIndex={0}
+      aria-label="Moment"
+      aria-valuemin={oldest}
+      aria-valuemax={newest}
+      aria-valuenow={at}
+      aria-valuetext={route.at === undefined ? 'now' : revisionLabel(at)}
+      onKeyDown={onKeyDown}
+      onPointerDown={(event) => {
+        event.currentTarget.setPointerCapture(event.pointerId)
+        selectRevision(revisionUnderPointer(event))
+      }}
+      onPointerMove={(event) => {
+        setHoveredRevision(revisionUnderPointer(event))
+        if (event.buttons > 0) selectRevision(revisionUnderPointer(event))
+      }}
+      onPointerLeave={() => setHoveredRevision(undefined)}
+    >
+      <Ticks timeline={timeline} scale={scale} changes={changes} at={at} />
+      {hoveredRevision !== undefined && (
+        <span
+          class="tip"
+          style={{
+            left: `${Math.max(0, Math.min(width - 110, positionOf(scale, hoveredRevision) - 40))}px`,
+          }}
+        >
+          {hoveredRevision >= newest ? 'now' : revisionLabel(hoveredRevision)}
+        </span>
+      )}
+    </div>
+  )
+}
+
+interface TicksProps {
+  timeline: Timeline
+  scale: TimelineScale
+  changes: ChangeRevisions
+  at: number
+}
+
+function Ticks({ timeline, scale, changes, at }: TicksProps): JSX.Element {
+  const { route } = useApp()
+  const { oldest, newest, gaps, snapshots, observations } = timeline
+  const end = scale.offset + scale.length
+  const x = (revision: number): number => positionOf(scale, revision)
+  const labels = timelineLabels(scale, { observations, now: Date.now(), width: labelWidth })
+  const [from, to] = [Number(route.from), Number(route.to ?? newest)]
+  return (
+    <svg width={end + 8} height={height} aria-hidden="true">
+      {route.from !== undefined && (
+        <rect class="span" x={x(from)} y="2" width={Math.max(1, x(to) - x(from))} height="14" />
+      )}
+      {oldest > 1 && <path class="gone" d={hatchPath(2, compactedWidth - 4)} />}
+      <path class="all" d={revisionTicksPath(scale)} />
+      {gaps.map((gap) => (
+        <g key={gap.from}>
+          <path class="blank" d={`M${x(gap.from)} 12H${x(gap.to)}`} />
+          <path class="gone" d={hatchPath(x(gap.from), x(gap.to))} />
+        </g>
+      ))}
+      <path class="level" d={ticksPath(distinctPositions(scale, changes.directory), 8)} />
+      <path class="key" d={ticksPath(distinctPositions(scale, changes.key), 3)} />
+      {distinctPositions(scale, snapshots).map((position) => (
+        <path key={position} class="snapshot" d={`M${position - 3.5} 1h7l-3.5 5z`} />
+      ))}
+      {labels.map(({ revision, text }) => (
+        <text key={revision} x={x(revision)} y="28">
+          {text}
+        </text>
+      ))}
+      <path class="hand" d={`M${x(at)} 0V17`} />
+      <circle class="hand" cx={x(at)} cy="17" r="3.5" />
+    </svg>
+  )
+}
+
+/** A tick for each revision; where they would touch, one every few pixels. */
+function revisionTicksPath(scale: TimelineScale): string {
+  const { oldest, newest, offset, length } = scale
+  const spacing = Math.max(3, length / Math.max(1, newest - oldest))
+  const count = Math.floor(length / spacing + 0.001)
+  return ticksPath(
+    Array.from({ length: count + 1 }, (_, index) => offset + index * spacing),
+    13,
+  )
+}
+
+function hatchPath(from: number, to: number): string {
+  let path = ''
+  for (let x = from; x < to; x += 5) path += `M${x} 16l4 -8`
+  return path
+}
+
+const ticksPath = (positions: readonly number[], top: number): string =>
+  positions.map((position) => `M${position.toFixed(1)} ${top}V16`).join('')
+
+function TimelineStatus(): JSX.Element {
+  const { sessionInfo, route, navigate, revision, timeline, cluster } = useApp()
+  if (route.at !== undefined) {
+    return (
+      <span class="end">
+        <button type="button" onClick={() => navigate({ at: undefined }, true)}>
+          Back to now
+        </button>
+      </span>
+    )
+  }
+  if (cluster.result?.state === 'bad') {
+    const time = timeline && revisionTime(timeline.observations, revision)
+    return (
+      <span class="end live" title={cluster.result.verdict}>
+        <i class="dot bad" /> as at {time ? formatTime(time.to, Date.now()) : revision}
+      </span>
+    )
+  }
+  if (sessionInfo.kind === 'file') return <span class="end live">revision {revision}</span>
+  return (
+    <span class="end live" title="Changes by others appear by themselves">
+      <i class="dot good" /> live <b>{revision}</b>
+    </span>
+  )
+}
+
+interface ChangeRevisions {
+  readonly directory: readonly number[]
+  readonly key: readonly number[]
+}
+
+/** Revisions at which something changed on the level, and the chosen key. */
+function useChangeRevisions(): ChangeRevisions {
+  const { rowList, history } = useApp()
+  const directory = useMemo(
+    () => [...new Set(loadedRows(rowList.listing).map((row) => row.revision))],
+    [rowList.listing],
+  )
+  const keyRevisions = history.result?.changes.map((change) => change.revision) ?? []
+  return { directory, key: keyRevisions }
+}

@@ -1,0 +1,40 @@
+// no-answer.tsx: instead of the page, as long as a cluster does not answer or a backup cannot be
+// read: what was seen, what helps, and where else to look. It is tried again by itself.
+import type { JSX } from 'preact'
+import { escapeInvisible } from '../model/format.js'
+import { AskError, isRetryable } from './api-client.js'
+import type { AppState } from './hooks.js'
+import { SourcePicker } from './source-picker.js'
+
+interface UnavailablePageProps {
+  source: string | undefined
+  error: Error
+  openSource: AppState['openSource']
+}
+
+export function UnavailablePage({ source, error, openSource }: UnavailablePageProps): JSX.Element {
+  const isDisconnected = error instanceof AskError && (error.status === 0 || error.status === 401)
+  return (
+    <main class="blank" aria-live="assertive">
+      <h1>
+        {isDisconnected
+          ? 'This page is cut off'
+          : `${escapeInvisible(source ?? 'The cluster')} does not answer`}
+      </h1>
+      {error.message.split('\n').map((line) => (
+        <p class="wrap reason" key={line}>
+          {escapeInvisible(line)}
+        </p>
+      ))}
+      {isRetryable(error) && <p class="dim">The page tries again every few seconds.</p>}
+      {!isDisconnected && (
+        <div class="elsewhere">
+          <SourcePicker
+            current={source}
+            onSelect={(next) => openSource(next === '' ? undefined : next)}
+          />
+        </div>
+      )}
+    </main>
+  )
+}

@@ -1,0 +1,346 @@
+// evidence.ts: gathers what is known of a failure, as signs of the table in diagnosis.ts. Much of
+// it is in the error itself; where that may mean several things, the port is asked what it is.
+// Loaded after a failure only.
+import {
+  DeleteRangeRequest,
+  PutRequest,
+  RangeRequest,
+  type RequestOp,
+  TxnRequest,
+} from '../../protocol/etcd/gen/rpc.js'
+import { type EtcdErrorCode, etcdErrorCode } from '../../protocol/etcd/rpc-errors.js'
+import {
+  type Address,
+  type DialDiagnosis,
+  DialError,
+  type DialFault,
+  type TlsOptions,
+} from '../../protocol/grpc/client/channel.js'
+import { normalizePem, parseCertificates } from '../../protocol/grpc/tls/pem.js'
+import type { TlsSettings } from '../connection.js'
+import { parseEndpoints } from '../endpoints.js'
+import {
+  ConnectionError,
+  type FailedCall,
+  FileError,
+  failedCallOf,
+  NoAddressError,
+} from '../errors.js'
+import { diagnose, type Observation, type Symptom } from './diagnosis.js'
+import { diagnoseOverHttp } from './http-probe.js'
+import { http2Hello, type ProbeDeps, probeReply, probeTls, type TlsProbeResult } from './probe.js'
+
+/** An endpoint that is of no use, and why. It is called what the failure was called before. */
+class EndpointError extends Error {
+  override readonly name = 'EndpointError'
+  readonly observation: Observation
+
+  constructor(observation: Observation, cause: DialError) {
+    super(cause.message, { cause })
+    this.observation = observation
+  }
+}
+
+export interface DiagnoseDeps extends ProbeDeps {
+  /** Undefined: plain text. */
+  readonly tls: TlsOptions | undefined
+}
+
+/** For the channel: what each failure means, and whether it will pass. */
+export function classifyDialFailures(
+  failures: readonly DialError[],
+  deps: DiagnoseDeps,
+): Promise<DialDiagnosis[]> {
+  return Promise.all(
+    failures.map(async (failure) => {
+      const observation = await diagnoseDialError(failure, deps)
+      const isPermanent = diagnose(observation).isPermanent === true
+      return { error: new EndpointError(observation, failure), isPermanent }
+    }),
+  )
+}
+
+/** Faults that mean one thing. */
+const symptomsByFault: Readonly<Partial<Record<DialFault, Symptom>>> = {
+  refused: 'refused',
+  noSocket: 'noSocket',
+  noSuchHost: 'noSuchHost',
+  noNameServer: 'noNameServer',
+  noAnswer: 'noAnswer',
+  noRoute: 'noRoute',
+  forbidden: 'forbidden',
+  silent: 'silent',
+  noHttp2OverTls: 'noHttp2OverTls',
+  certificateMissing: 'certificateMissing',
+}
+
+export async function diagnoseDialError(
+  failure: DialError,
+  deps: DiagnoseDeps,
+): Promise<Observation> {
+  const facts = factsOf(failure)
+  const symptom = symptomsByFault[failure.fault]
+  if (symptom !== undefined) return { symptom, facts }
+  const { address, fault, usesTls } = failure
+  if (fault === 'other') return { symptom: 'other', facts }
+  const serverName = deps.tls?.serverName
+  const handshakePromise = probeTls(address, { ...deps, serverName })
+  const isAmbiguous = fault === 'hungUp' || fault === 'noTls' || fault === 'tlsFailed'
+  const greeting = isAmbiguous ? probeReply(address, http2Hello, deps) : undefined
+  const tlsProbe = await handshakePromise
+  // On a busy machine the second handshake may take too long.
+  if (tlsProbe.isTls || certificateFaults.has(fault)) {
+    if (!usesTls) return { symptom: 'speaksTls', facts }
+    return diagnoseCertificate(failure, tlsProbe, { facts, deps })
+  }
+  // Without TLS that is as it should be: it hung up on one connection, and takes the next.
+  const isHttp2 = (await greeting)?.[3] === settingsFrameType
+  if (isHttp2) return { symptom: usesTls ? 'speaksPlain' : 'hungUp', facts }
+  const reply = await probeProtocol(address, deps)
+  const overHttp =
+    reply.startsWith('HTTP/1') && (await diagnoseOverHttp(address, withoutTls(deps), facts))
+  return overHttp || diagnoseReply(reply, facts)
+}
+
+const withoutTls = (deps: DiagnoseDeps): DiagnoseDeps => ({ ...deps, tls: undefined })
+
+/**
+ * The same, or better: a port that nobody has asked yet is asked. And an answer of HTTP where that
+ * of etcd was expected may come from a proxy, or from the port for members, which speaks HTTP/2
+ * over TLS.
+ */
+export async function refineObservation(
+  observation: Observation,
+  endpoint: string,
+  { settings, ...deps }: ProbeDeps & { settings: TlsSettings },
+): Promise<Observation> {
+  const { symptom, facts, unprobedError } = observation
+  const loadTls = async (isSecure: boolean): Promise<TlsOptions | undefined> =>
+    isSecure ? (await import('../tls.js')).readTls(settings) : undefined
+  if (unprobedError !== undefined)
+    return diagnoseDialError(unprobedError, { ...deps, tls: await loadTls(unprobedError.usesTls) })
+  if (symptom !== 'notEtcd') return observation
+  const { addresses, secure } = parseEndpoints([endpoint], settings)
+  const [address] = addresses
+  if (address === undefined) return observation
+  const probeDeps = { ...deps, tls: await loadTls(secure) }
+  return (await diagnoseOverHttp(address, probeDeps, { ...facts, where: endpoint })) ?? observation
+}
+
+/** Whoever shows a certificate, or looks at one, speaks TLS. */
+const certificateFaults: ReadonlySet<DialFault> = new Set([
+  ...(['unknownAuthority', 'expired', 'notYetValid'] as const),
+  ...(['wrongPurpose', 'wrongName', 'certificateRefused'] as const),
+])
+
+/** Of the frame that an HTTP/2 server begins with. */
+const settingsFrameType = 4
+
+function factsOf({ address, reason }: DialError): Record<string, string> {
+  if ('path' in address) {
+    const { path } = address
+    return { where: `unix:${path}`, path, host: path, port: '2379', detail: reason }
+  }
+  const { host, port } = address
+  const displayHost = host.includes(':') ? `[${host}]` : host
+  return { where: `${displayHost}:${port}`, host: displayHost, port: String(port), detail: reason }
+}
+
+const versionRequest = 'GET /version HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n'
+
+/** What PostgreSQL is asked first: whether it speaks TLS. It answers with one letter. */
+const postgresHello = Buffer.from([0, 0, 0, 8, 4, 210, 22, 47])
+
+async function probeProtocol(address: Address, deps: ProbeDeps): Promise<string> {
+  const reply = (await probeReply(address, versionRequest, deps)).toString('latin1')
+  if (reply !== '') return reply
+  // It takes any other first words for the length of a message, and hangs up.
+  const letter = (await probeReply(address, postgresHello, deps)).toString('latin1')
+  return /^[NS]$/.test(letter) ? 'PostgreSQL' : ''
+}
+
+const protocols: readonly (readonly [RegExp, string])[] = [
+  [/^HTTP\/1/, 'HTTP/1.1'],
+  [/^SSH-/, 'SSH'],
+  [/^PostgreSQL$|^[ER]\0\0/, 'PostgreSQL'],
+  [/^-[A-Z]+ /, 'the protocol of Redis'],
+  [/^...\0\n\d/s, 'the protocol of MySQL'],
+  [/^220[ -]/, 'SMTP or FTP'],
+]
+
+function diagnoseReply(reply: string, facts: Observation['facts']): Observation {
+  if (reply === '') return { symptom: 'hungUp', facts }
+  const [, protocol = 'another protocol'] = protocols.find(([pattern]) => pattern.test(reply)) ?? []
+  return { symptom: 'otherService', facts: { ...facts, protocol } }
+}
+
+function diagnoseCertificate(
+  { fault }: DialError,
+  { certificate, allowsAnonymous }: TlsProbeResult,
+  { facts, deps: { tls, clock } }: { facts: Observation['facts']; deps: DiagnoseDeps },
+): Observation {
+  const dayOf = (date: string): string => new Date(date).toISOString().slice(0, 10)
+  switch (fault) {
+    case 'unknownAuthority': {
+      const issuer = certificate?.issuer?.replace(/\n/g, ', ') ?? 'an authority'
+      return { symptom: 'unknownAuthority', facts: { ...facts, issuer } }
+    }
+    case 'expired': {
+      const date = certificate === undefined ? 'a day in the past' : dayOf(certificate.validTo)
+      return { symptom: 'expired', facts: { ...facts, date } }
+    }
+    case 'notYetValid': {
+      const date = certificate === undefined ? 'a later day' : dayOf(certificate.validFrom)
+      const now = new Date(clock.wall()).toISOString().slice(0, 10)
+      return { symptom: 'notYetValid', facts: { ...facts, date, now } }
+    }
+    case 'wrongPurpose':
+      return { symptom: 'wrongPurpose', facts }
+    case 'wrongName': {
+      const names = (certificate?.subjectAltName ?? '').match(/(?<=DNS:|IP Address:)[^,]+/g) ?? []
+      const host = tls?.serverName ?? facts.host ?? ''
+      const [name] = names
+      if (name === undefined) return { symptom: 'noNames', facts: { ...facts, host } }
+      return { symptom: 'wrongName', facts: { ...facts, host, name, names: names.join(', ') } }
+    }
+    case 'certificateRefused':
+    case 'hungUp': {
+      if (allowsAnonymous && fault === 'hungUp') return { symptom: 'hungUp', facts }
+      if (tls?.cert === undefined) return { symptom: 'certificateMissing', facts }
+      const [clientCertificate] = parseCertificates(normalizePem(Buffer.from(tls.cert)))
+      const isExpired =
+        clientCertificate !== undefined && Date.parse(clientCertificate.validTo) < clock.wall()
+      if (isExpired)
+        return {
+          symptom: 'ownExpired',
+          facts: { ...facts, date: dayOf(clientCertificate.validTo) },
+        }
+      return { symptom: 'certificateRefused', facts }
+    }
+    default:
+      return { symptom: 'tlsFailed', facts }
+  }
+}
+
+/** Errors of etcd that are about the connection: who asks, and whether the cluster can answer. */
+const symptomsByErrorCode: Readonly<Partial<Record<EtcdErrorCode, Symptom>>> = {
+  authFailed: 'authFailed',
+  userEmpty: 'userEmpty',
+  invalidAuthToken: 'invalidAuthToken',
+  notSupportedForLearner: 'learnerOnly',
+  noSpace: 'noSpace',
+  corrupt: 'corrupt',
+  diskFull: 'diskFull',
+  memoryFull: 'memoryFull',
+}
+
+/** What an error and its causes say by themselves; empty when that is nothing. */
+export function diagnoseError(error: unknown, facts: Observation['facts']): readonly Observation[] {
+  for (let next = error; next instanceof Error; next = next.cause) {
+    const observations = diagnoseSingleError(next, facts)
+    if (observations.length > 0) return observations
+  }
+  return []
+}
+
+function diagnoseSingleError(error: Error, facts: Observation['facts']): readonly Observation[] {
+  if (error instanceof EndpointError) return [error.observation]
+  if (error instanceof AggregateError)
+    return error.errors.flatMap((inner) => diagnoseError(inner, facts))
+  if (error instanceof DialError) {
+    const symptom = symptomsByFault[error.fault]
+    const dialFacts = factsOf(error)
+    return [
+      symptom
+        ? { symptom, facts: dialFacts }
+        : { symptom: 'other', facts: dialFacts, unprobedError: error },
+    ]
+  }
+  if (error instanceof NoAddressError) {
+    return [{ symptom: 'badEndpoint', facts: { ...facts, detail: error.message } }]
+  }
+  if (error instanceof ConnectionError && error.exitCode === 128)
+    return diagnoseTlsFiles(error, facts)
+  const message = 'details' in error ? String(error.details) : error.message
+  const code = etcdErrorCode(message)
+  if (code === 'permissionDenied') return [diagnosePermissionDenied(error, facts)]
+  const symptom = code === undefined ? undefined : symptomsByErrorCode[code]
+  if (symptom !== undefined) return [{ symptom, facts }]
+  const [, status] =
+    /^unexpected HTTP status code received from server: (50[234])$/.exec(message) ?? []
+  if (status !== undefined) return [{ symptom: 'badGateway', facts: { ...facts, status } }]
+  if (
+    /unknown service etcdserverpb|^unexpected HTTP status code|unexpected content-type/.test(
+      message,
+    )
+  )
+    return [{ symptom: 'notEtcd', facts }]
+  return []
+}
+
+/** What is wrong with the files for TLS, which are read before anything is dialled. */
+function diagnoseTlsFiles(
+  { cause }: ConnectionError,
+  facts: Observation['facts'],
+): readonly Observation[] {
+  if (cause instanceof FileError) return [cause.observation]
+  const { code, path: file = '' } = (cause ?? {}) as NodeJS.ErrnoException
+  if (code === 'EACCES') return [{ symptom: 'unreadableFile', facts: { ...facts, file } }]
+  if (code === 'ENOENT') return [{ symptom: 'missingFile', facts: { ...facts, file } }]
+  return []
+}
+
+interface RequiredPermission {
+  readonly kind: 'read' | 'write' | 'readwrite'
+  readonly key: Uint8Array
+  readonly range_end?: Uint8Array
+}
+
+const read = (request: RangeRequest): RequiredPermission => ({ kind: 'read', ...request })
+const write = (request: PutRequest | DeleteRangeRequest): RequiredPermission => ({
+  kind: 'write',
+  ...request,
+})
+
+const permissionsByMethod: Readonly<
+  Record<string, (request: Uint8Array) => RequiredPermission | undefined>
+> = {
+  Range: (request) => read(RangeRequest.decode(request)),
+  RangeStream: (request) => read(RangeRequest.decode(request)),
+  Put: (request) => write(PutRequest.decode(request)),
+  DeleteRange: (request) => write(DeleteRangeRequest.decode(request)),
+  Txn: (request) => txnPermission(TxnRequest.decode(request)),
+}
+
+/** The rest is about members, users and the database as a whole. */
+const keyRpcPattern = /^\/etcdserverpb\.(KV\/(?!Compact)|Watch|Lease)/
+
+/** What the caller was missing, by the call itself, for the error is the same. */
+function diagnosePermissionDenied(error: Error, facts: Observation['facts']): Observation {
+  const call = failedCallOf(error)
+  if (call !== undefined && !keyRpcPattern.test(call.path)) return { symptom: 'rootNeeded', facts }
+  return { symptom: 'permissionDenied', facts: { ...facts, ...(call && permissionFacts(call)) } }
+}
+
+function permissionFacts({ path, request }: FailedCall): Observation['facts'] {
+  const permission = permissionsByMethod[path.slice(path.lastIndexOf('/') + 1)]?.(request)
+  if (permission === undefined) return {}
+  const [key, end] = [permission.key, permission.range_end ?? new Uint8Array()].map(printableText)
+  // What is no text cannot be typed either.
+  if (key === undefined || end === undefined) return {}
+  return { kind: permission.kind, key, ...(end !== '' && { end }) }
+}
+
+function printableText(bytes: Uint8Array): string | undefined {
+  const decoded = Buffer.from(bytes).toString()
+  return /[\p{Cc}\ufffd]/u.test(decoded) ? undefined : decoded
+}
+
+/** The first of its operations, for both: it is refused as a whole. */
+function txnPermission({ success, failure }: TxnRequest): RequiredPermission | undefined {
+  const [first] = [...success, ...failure].flatMap(
+    ({ request_range: range, request_put: put, request_delete_range: deleted }: RequestOp) =>
+      range ?? put ?? deleted ?? [],
+  )
+  return first && { ...first, kind: 'readwrite' }
+}

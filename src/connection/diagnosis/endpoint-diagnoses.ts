@@ -1,0 +1,166 @@
+// place-diagnoses.ts: what can be wrong on the way to a server: its name, its port, certificates,
+// and what else may answer there. How the texts are filled in is in diagnosis.ts.
+import { atStep, permanent, transient, warning } from './diagnosis-entry.js'
+
+export const endpointDiagnoses = {
+  ...atStep('name', {
+    badEndpoint: permanent(
+      'no endpoint is a valid address: {detail}',
+      'write it as HOST:PORT or URL, such as --endpoints=127.0.0.1:2379',
+    ),
+    noSuchHost: transient(
+      'the name {host} does not exist',
+      'correct it, or use the IP address: --endpoints=ADDRESS:{port}',
+    ),
+    noNameServer: transient(
+      'no name server answers for {host}',
+      'use the IP address until one does: --endpoints=ADDRESS:{port}',
+    ),
+  }),
+  ...atStep('address', {
+    noSocket: transient(
+      'there is no socket {path}',
+      'start the server, or name its socket: --endpoints=unix:FILE',
+    ),
+    forbidden: permanent(
+      'this user may not open the socket {path}',
+      'allow it: sudo setfacl -m u:$(id -un):rw {path}',
+    ),
+    noRoute: transient(
+      'there is no route from here to {where}',
+      'check VPN and routes: ip route get {host}',
+    ),
+  }),
+  ...atStep('tcp', {
+    refused: transient(
+      'nothing listens at {where}',
+      'start the server there, or use its address: --endpoints=HOST:PORT',
+    ),
+    noAnswer: transient(
+      '{where} does not answer: the machine is down, or a firewall is in the way',
+      'open the port for this machine, and try: nc -vz {host} {port}',
+    ),
+    other: transient(
+      '{where} cannot be reached: {detail}',
+      'find out how far a call gets: {tsctl} doctor',
+    ),
+  }),
+  ...atStep('tls', {
+    speaksTls: permanent('{where} expects TLS', 'use --endpoints=https://{where}'),
+    speaksPlain: permanent('{where} does not use TLS', 'use --endpoints=http://{where}'),
+    unknownAuthority: permanent(
+      'the certificate of {where} is signed by unknown authority {issuer}',
+      "name the file with that authority's certificate: --cacert=FILE",
+    ),
+    expired: permanent(
+      'the certificate of {where} expired on {date}',
+      'renew it on the server; for one of kubeadm: kubeadm certs renew etcd-server',
+    ),
+    notYetValid: permanent(
+      'the certificate of {where} is valid only from {date}, but the clock here says {now}',
+      'set the clock: sudo timedatectl set-ntp true',
+    ),
+    wrongName: permanent(
+      'the certificate of {where} is for {names}, not for {host}',
+      'use a name that it has: --endpoints=https://{name}:{port}',
+    ),
+    noNames: permanent(
+      'the certificate of {where} names no host',
+      'create one with the extension subjectAltName={host}',
+    ),
+    wrongPurpose: permanent(
+      'the certificate of {where} is for clients, not for servers',
+      'create one with the extension extendedKeyUsage=serverAuth',
+    ),
+    certificateMissing: permanent(
+      '{where} asks for a client certificate',
+      'give one with its key: --cert=FILE --key=FILE',
+    ),
+    certificateRefused: permanent(
+      '{where} refuses this client certificate',
+      "use one that is valid and signed by the server's --trusted-ca-file: --cert=FILE",
+    ),
+    ownExpired: permanent(
+      '{where} refuses this client certificate, which expired on {date}',
+      'make a new one; for that of the API server: kubeadm certs renew apiserver-etcd-client',
+    ),
+    tlsFailed: permanent(
+      'TLS with {where} fails: {detail}',
+      'see what the server offers: openssl s_client -connect {where}',
+    ),
+    unreadableFile: permanent(
+      'this user may not read {file}',
+      'allow it: sudo setfacl -m u:$(id -un):r {file}',
+    ),
+    missingFile: permanent('there is no file {file}', 'correct --cert, --key or --cacert'),
+    unfitFile: permanent(
+      '{file} holds no certificate',
+      'name the file that does: --cert=FILE, or --cacert=FILE for that of an authority',
+    ),
+    noKeyInFile: permanent(
+      '{file} holds no private key that can be read',
+      'name the file that does: --key=FILE',
+    ),
+    keyEncrypted: permanent(
+      'the private key {file} is encrypted',
+      'write a copy without its passphrase that only you can read, and name it with --key: ' +
+        '(umask 077 && openssl pkey -in {file} -out {file}.plain)',
+    ),
+    keyOfAnother: permanent(
+      'the private key {file} does not match the certificate {cert}',
+      'give the key of this certificate: --key=FILE',
+    ),
+    noKey: permanent('--cert is given without the key of the certificate', 'add it: --key=FILE'),
+    noCertificate: permanent(
+      '--key is given without a certificate',
+      'give both: --cert=FILE --key={file}',
+    ),
+    expiresSoon: warning(
+      'the certificate of {where} expires soon, on {date}',
+      'renew it before that day; for one of kubeadm: kubeadm certs renew all',
+    ),
+  }),
+  ...atStep('http2', {
+    silent: transient(
+      '{where} accepts connections but never answers',
+      'check the port; start the other members, because etcd waits for a majority; ' +
+        'restart it if it hangs',
+    ),
+    hungUp: transient(
+      '{where} closes the connection without an answer',
+      'check the port (the default of etcd is 2379) and the log there',
+    ),
+    otherService: permanent(
+      '{where} speaks {protocol}: it is not etcd',
+      "use etcd's port for clients: --endpoints={host}:2379",
+    ),
+    peerPort: permanent(
+      "{where} is etcd's port for other members",
+      'use the port for clients: --endpoints={client}',
+    ),
+    httpProxy: permanent(
+      '{where} is a proxy in front of etcd that does not forward HTTP/2',
+      "make it forward HTTP/2 (nginx: listen with http2, and grpc_pass), or use etcd's own " +
+        'port: --endpoints=HOST:PORT',
+    ),
+    badGateway: transient(
+      '{where} is a proxy that cannot reach the server behind it (HTTP status {status})',
+      'start that server, or correct its address in the settings of the proxy',
+    ),
+    noHttp2OverTls: permanent(
+      '{where} speaks TLS, but not HTTP/2',
+      "make the proxy there forward HTTP/2, or use etcd's own port",
+    ),
+  }),
+  ...atStep('version', {
+    notEtcd: permanent(
+      "{where} speaks HTTP/2, but does not know etcd's calls",
+      'name an endpoint of etcd, --endpoints=HOST:2379; a proxy in front of it must forward ' +
+        'gRPC (nginx: grpc_pass)',
+    ),
+    oldServer: warning(
+      '{where} runs etcd {version}, which gets no more fixes',
+      'upgrade member by member, one minor version at a time, to 3.6 or newer',
+    ),
+  }),
+}

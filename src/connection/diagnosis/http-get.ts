@@ -1,0 +1,67 @@
+// http-page.ts: what a member tells over plain HTTP, without a user: metrics, health.
+import http from 'node:http'
+import https from 'node:https'
+import type { Clock } from '../../platform/clock.js'
+import type { TlsOptions } from '../../protocol/grpc/client/channel.js'
+import { DialError, toDialError } from '../../protocol/grpc/client/dial-error.js'
+import type { TlsSettings } from '../connection.js'
+import { parseEndpoints } from '../endpoints.js'
+import type { Environment } from '../system-authorities.js'
+import { readTls, withAuthorities } from '../tls.js'
+
+interface HttpGetOptions {
+  tls: TlsSettings
+  env: Environment
+  clock: Clock
+  /** How long the server may say nothing. */
+  idleTimeoutMs: number
+}
+
+/** @throws ConnectionError about the TLS settings; other errors when there is no answer */
+export async function httpGet(
+  endpoint: string,
+  path: string,
+  { tls, env, clock, idleTimeoutMs }: HttpGetOptions,
+): Promise<{ status: number; text: string }> {
+  const { addresses, secure, problems } = parseEndpoints([endpoint], tls)
+  const [address] = addresses
+  if (address === undefined) throw new Error(problems.join('; '))
+  const target = 'path' in address ? { socketPath: address.path } : address
+  const options = { ...target, path, timeout: idleTimeoutMs, agent: false }
+  const tlsOptions = secure ? await withAuthorities(await readTls(tls), env) : undefined
+  const explainFailure = async (error: NodeJS.ErrnoException): Promise<Error> => {
+    // In the single executable a server that hangs up has this name.
+    const fault = error.code === 'ERR_SOCKET_CLOSED' ? undefined : error
+    const [{ diagnoseDialError }, { diagnose }] = await Promise.all([
+      import('./diagnose-failure.js'),
+      import('./diagnosis.js'),
+    ])
+    const observation = await diagnoseDialError(toDialError(address, fault, secure), {
+      clock,
+      tls: tlsOptions,
+    })
+    return new Error(diagnose(observation).cause, { cause: error })
+  }
+  return new Promise((resolve, reject) => {
+    const get = secure ? https.get : http.get
+    const request = get({ ...options, ...requestOptions(tlsOptions) }, (response) => {
+      const chunks: Buffer[] = []
+      response.on('data', (chunk: Buffer) => chunks.push(chunk))
+      response.on('end', () => {
+        resolve({ status: response.statusCode ?? 0, text: Buffer.concat(chunks).toString() })
+      })
+      response.on('error', reject)
+    })
+    const timeoutFault = { fault: 'silent', reason: 'no answer', usesTls: secure } as const
+    request.on('timeout', () => request.destroy(new DialError(address, timeoutFault)))
+    request.on('error', (error) => void explainFailure(error).then(reject, reject))
+  })
+}
+
+function requestOptions(tls: TlsOptions | undefined): https.RequestOptions {
+  if (tls === undefined) return {}
+  const { cert, key, ca, insecureSkipVerify } = tls
+  const files = { ...(cert && { cert }), ...(key && { key }), ...(ca && { ca }) }
+  const rejectUnauthorized = insecureSkipVerify !== true
+  return { ...files, allowPartialTrustChain: true, rejectUnauthorized }
+}

@@ -1,0 +1,126 @@
+// attempts.ts: tells whoever wants to know of every attempt of every call: where it went, how long
+// it took, how much was sent and received, and how it ended. A stream is one attempt, told at its
+// end.
+
+import type { Clock } from '../platform/clock.js'
+import type { Channel, ClientStream } from '../protocol/grpc/client/channel.js'
+
+export type { Channel }
+
+export interface CallAttempt {
+  /** `/etcdserverpb.KV/Range` */
+  readonly path: string
+  /** The request; of a stream the first one. */
+  readonly request: Uint8Array
+  /** Counts from 1, and begins anew with each call. */
+  readonly attempt: number
+  /** host:port; undefined: there was no connection. */
+  readonly endpoint: string | undefined
+  readonly durationMs: number
+  readonly sentBytes: number
+  readonly receivedBytes: number
+  readonly error: unknown
+}
+
+type AttemptTraffic = Pick<CallAttempt, 'request' | 'sentBytes' | 'receivedBytes'>
+
+/** The same channel, on which nothing goes unseen. */
+export function observedChannel(
+  channel: Channel,
+  { clock, onAttempt }: { clock: Clock; onAttempt(attempt: CallAttempt): void },
+): Channel {
+  const startAttempt = (path: string, attempt: number) => {
+    const startedAt = clock.now()
+    let endpoint: string | undefined
+    return {
+      onPeer(name: string): void {
+        endpoint = name
+      },
+      end(traffic: AttemptTraffic, error?: unknown): void {
+        onAttempt({
+          path,
+          attempt,
+          endpoint,
+          durationMs: clock.now() - startedAt,
+          ...traffic,
+          error,
+        })
+      },
+    }
+  }
+  return {
+    ...channel,
+    get lastConnectError() {
+      return channel.lastConnectError
+    },
+    async unary(path, request, options = {}) {
+      const { onPeer, end: finish } = startAttempt(path, options.attempt ?? 1)
+      const sent = { request, sentBytes: request.length }
+      try {
+        const response = await channel.unary(path, request, { ...options, onPeer })
+        finish({ ...sent, receivedBytes: response.length })
+        return response
+      } catch (error) {
+        finish({ ...sent, receivedBytes: 0 }, error)
+        throw error
+      }
+    },
+    stream(path, options = {}) {
+      const { onPeer, end: finish } = startAttempt(path, 1)
+      return new ObservedStream(channel.stream(path, { ...options, onPeer }), finish)
+    },
+  }
+}
+
+class ObservedStream implements ClientStream {
+  readonly #stream: ClientStream
+  readonly #report: (traffic: AttemptTraffic, error?: unknown) => void
+  #request: Uint8Array = Buffer.alloc(0)
+  #sentBytes = 0
+  #receivedBytes = 0
+  #isReported = false
+
+  constructor(stream: ClientStream, report: (traffic: AttemptTraffic, error?: unknown) => void) {
+    this.#stream = stream
+    this.#report = report
+  }
+
+  write(message: Uint8Array): Promise<void> {
+    if (this.#sentBytes === 0) this.#request = message
+    this.#sentBytes += message.length
+    return this.#stream.write(message)
+  }
+
+  end(): void {
+    this.#stream.end()
+  }
+
+  cancel(): void {
+    this.#stream.cancel()
+    this.#reportOnce()
+  }
+
+  abandon(): void {
+    this.#stream.abandon()
+  }
+
+  async *[Symbol.asyncIterator](): AsyncGenerator<Buffer, void, undefined> {
+    try {
+      for await (const message of this.#stream) {
+        this.#receivedBytes += message.length
+        yield message
+      }
+      this.#reportOnce()
+    } catch (error) {
+      this.#reportOnce(error)
+      throw error
+    }
+  }
+
+  #reportOnce(error?: unknown): void {
+    if (this.#isReported) return
+    this.#isReported = true
+    const [request, sentBytes] = [this.#request, this.#sentBytes]
+    this.#report({ request, sentBytes, receivedBytes: this.#receivedBytes }, error)
+  }
+}

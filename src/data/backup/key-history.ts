@@ -1,0 +1,218 @@
+// past.ts: everything that a backup knows of some keys, over all snapshots and absences: what the
+// oldest snapshot still tells, and each change since then with the time at which it came.
+import { type Change, KeyValueView } from '../../protocol/etcd/key-value-view.js'
+import { decodeRevision, revisionKeySize, tombstoneKeySize } from '../../storage/schema.js'
+import { readRecordChanges } from '../snapshot/changes.js'
+import { type Interval, isInInterval } from '../snapshot/interval.js'
+import { keyAt } from '../snapshot/key-bucket.js'
+import type { KeyEntry } from '../snapshot/key-window.js'
+import { BrokenListError } from '../snapshot/merge-key-lists.js'
+import { checkRecord, type Records, type SortedRecords } from '../snapshot/records.js'
+import { decodeSample, type Run, type Segment } from './chain.js'
+import { type FrameChunk, frameKind, readFrameChunks } from './frames.js'
+import { openIndex } from './key-index.js'
+import { openMomentRecords } from './moment.js'
+import { ChangeBlock, changeAt, isChangesFrame } from './records.js'
+import type { RevisionSample } from './segment-header.js'
+import type { Store } from './store.js'
+
+export interface KeyHistoryOptions {
+  interval: Interval
+  /** The last revision that is wanted. */
+  revision: number
+}
+
+/** `runs` are all of one history, the oldest first. */
+export async function* readKeyHistory(
+  store: Store,
+  runs: readonly Run[],
+  { interval, revision }: KeyHistoryOptions,
+): AsyncGenerator<readonly Change[], void, undefined> {
+  let yieldedRevision = 0
+  const newChanges = (changes: readonly Change[]): readonly Change[] =>
+    changes.filter((change) => change.revision > yieldedRevision && change.revision <= revision)
+  for (const { snapshots, segments } of runs) {
+    const [snapshot] = snapshots
+    if (snapshot === undefined || yieldedRevision >= revision) continue
+    const last = Math.min(snapshot.revision, revision)
+    const records = await openMomentRecords(store, { revision: last, snapshot, segments: [] })
+    try {
+      const indexedChanges = await readChangesByIndex(records, interval)
+      if (indexedChanges !== undefined) yield newChanges(indexedChanges)
+      else
+        for await (const changes of readRecordChanges(records, interval, last))
+          yield newChanges(changes)
+    } finally {
+      await records.close()
+    }
+    yieldedRevision = last
+    const estimator = new ChangeTimeEstimator()
+    for (const [index, file] of segments.entries()) {
+      if (file.header.after >= revision) break
+      if (
+        hasSamplesForNext(file, segments[index + 1]) ||
+        (await mayContain(store, file, interval))
+      ) {
+        for await (const changes of readSegmentChanges(store, file, { interval, estimator }))
+          yield newChanges(changes)
+      }
+      yieldedRevision = Math.max(yieldedRevision, Math.min(file.last, revision))
+    }
+  }
+}
+
+const maxIndexedKeys = 1000
+
+/** By the index of a snapshot. Undefined: there are many keys, or some have several changes. */
+async function readChangesByIndex(
+  records: Records,
+  interval: Interval,
+): Promise<Change[] | undefined> {
+  const sorted = await records.sorted?.()
+  if (sorted === undefined) return undefined
+  const entries = await findIndexEntries(sorted, interval).catch((error) => {
+    if (error instanceof BrokenListError) return undefined
+    throw error
+  })
+  if (entries === undefined) return undefined
+  const changes: (Change & { sub: number })[] = []
+  for (const entry of entries) {
+    const { offset, size, isDeletion } = entry
+    // The revision stands in front of the record.
+    const revisionSize = isDeletion ? tombstoneKeySize : revisionKeySize
+    const bytes = await records.read(offset - revisionSize, revisionSize + size)
+    checkRecord(bytes.subarray(revisionSize), entry, sorted)
+    const { main: revision, sub } = decodeRevision(bytes, 0, revisionSize) ?? { main: 0, sub: 0 }
+    // What is left of a compaction under way.
+    if (isDeletion && revision <= records.compactRevision) continue
+    changes.push({
+      revision,
+      sub,
+      isDeletion,
+      pair: new KeyValueView(bytes, revisionSize, bytes.length),
+    })
+  }
+  changes.sort((a, b) => a.revision - b.revision || a.sub - b.sub)
+  return changes.map(({ sub: _, ...change }) => change)
+}
+
+type IndexEntry = Pick<KeyEntry, 'offset' | 'size' | 'isDeletion' | 'crc'>
+
+async function findIndexEntries(
+  { lists }: SortedRecords,
+  interval: Interval,
+): Promise<IndexEntry[] | undefined> {
+  const entries = new Map<string, IndexEntry>()
+  for (const list of lists) {
+    for await (const block of list(interval)) {
+      for (let hasKey = block.seek(interval); hasKey; hasKey = block.next()) {
+        const { offset, size, isDeletion, crc, keyStart, keyEnd } = block
+        const key = block.bytes.toString('latin1', keyStart, keyEnd)
+        if (block.hasHistory || entries.has(key) || entries.size === maxIndexedKeys)
+          return undefined
+        entries.set(key, { offset, size, isDeletion, crc })
+      }
+    }
+  }
+  return [...entries.values()]
+}
+
+/** Whether the next file has changes that the cluster had before that file was begun. */
+const hasSamplesForNext = ({ last }: Segment, next: Segment | undefined): boolean =>
+  (next?.header.sample?.revision ?? 0) > last
+
+/** False: its index says that it has no change of these keys. */
+async function mayContain(store: Store, { name, end }: Segment, interval: Interval) {
+  const index = await openIndex(store, { name, size: end })
+  if (index === undefined) return true
+  try {
+    return !(await index.keys(interval).next()).done
+  } catch {
+    return true
+  } finally {
+    await index.close()
+  }
+}
+
+/**
+ * The newest part of a history that takes so many bytes to read, or else its last snapshot and the
+ * changes since then. `since` is when it begins, if there is more.
+ */
+export function recentPart(
+  runs: readonly Run[],
+  maxBytes: number,
+): { part: readonly Run[]; since?: number } {
+  let part: readonly Run[] = []
+  let since: number | undefined
+  let laterBytes = 0
+  for (const run of runs.toReversed()) {
+    const later = part
+    for (const [index, snapshot] of [...run.snapshots.entries()].reverse()) {
+      const segments = run.segments.filter(({ last }) => last > snapshot.revision)
+      const bytes = segments.reduce((sum, { end }) => sum + end, snapshot.size + laterBytes)
+      if (part.length > 0 && bytes > maxBytes) return { part, ...(since && { since }) }
+      part = [{ segments, snapshots: run.snapshots.slice(index) }, ...later]
+      since = snapshot.time
+    }
+    laterBytes = readSizeBytes(part)
+  }
+  return { part }
+}
+
+const readSizeBytes = (runs: readonly Run[]): number =>
+  runs
+    .flatMap(({ segments, snapshots: [first] }) => [
+      first?.size ?? 0,
+      ...segments.map(({ end }) => end),
+    ])
+    .reduce((sum, size) => sum + size, 0)
+
+async function* readSegmentChanges(
+  store: Store,
+  { name, header, end }: Segment,
+  { interval, estimator }: { interval: Interval; estimator: ChangeTimeEstimator },
+): AsyncGenerator<readonly Change[], void, undefined> {
+  const file = `${store.name}/${name}`
+  await using handle = await store.open(name)
+  if (header.sample !== undefined) estimator.add(header.sample)
+  for await (const chunk of readFrameChunks(handle, { file, end })) {
+    yield [...changesInChunk(chunk, { file, interval, estimator })]
+  }
+}
+
+function* changesInChunk(
+  chunk: FrameChunk,
+  {
+    file,
+    interval,
+    estimator,
+  }: { file: string; interval: Interval; estimator: ChangeTimeEstimator },
+): Generator<Change, void, undefined> {
+  for (const frame of chunk.frames) {
+    if (frame.kind === frameKind.sample) estimator.add(decodeSample(chunk.bytes, frame))
+    if (!isChangesFrame(frame)) continue
+    const block = new ChangeBlock({ ...chunk, frames: [frame] }, { after: 0, baseOffset: 0, file })
+    for (let index = 0; index < block.count; index++) {
+      if (!isInInterval(block.bytes, keyAt({ file }, block, index), interval)) continue
+      const { revision, isDeletion, pair } = changeAt(block, index)
+      yield { revision, isDeletion, pair, time: estimator.estimate(revision, frame.time) }
+    }
+  }
+}
+
+/** Between which times changes happened, given that both come in order. */
+class ChangeTimeEstimator {
+  /** The last one before the change, and all after it. */
+  readonly #samples: RevisionSample[] = []
+
+  add(sample: RevisionSample): void {
+    this.#samples.push(sample)
+  }
+
+  estimate(revision: number, arrivalTime: number): NonNullable<Change['time']> {
+    while ((this.#samples[1]?.revision ?? revision) < revision) this.#samples.shift()
+    const [before] = this.#samples
+    const from = before !== undefined && before.revision < revision ? before.time : arrivalTime
+    return { from: Math.min(from, arrivalTime), to: arrivalTime }
+  }
+}

@@ -1,0 +1,167 @@
+// growing-object.ts: a file of changes that is written to a bucket. What is appended goes up after
+// a few seconds, in an object of its own. Sixteen of these are merged into one, sixteen of those
+// into a larger one, and all when the file is finished: so a day of seconds is some dozens of
+// objects, and each byte is sent three or four times.
+//
+// The file stays in memory until it is finished. So nothing has to be fetched for that, and when
+// the bucket does not answer for an hour, what comes meanwhile is kept.
+
+import { pause } from '../../connection/retry.js'
+import type { Clock, Timer } from '../../platform/clock.js'
+import { isDiskFullError } from '../../platform/system-error.js'
+import type { Bucket } from '../s3/bucket.js'
+import { BucketError } from '../s3/errors.js'
+import { partName } from './bucket-layout.js'
+import { type AppendOnlyFile, SecondWriterError } from './store.js'
+
+export interface UploadOptions {
+  readonly clock: Clock
+  /** How old something may be that is not in the bucket. */
+  readonly intervalMs: number
+  /** Aborted: what cannot be sent at once is given up. */
+  readonly signal: AbortSignal
+  /** Tells a person on call what happens. */
+  log(text: string): void
+}
+
+interface UploadedPart {
+  readonly start: number
+  readonly bytes: Buffer
+  /** How often it was merged. */
+  readonly mergeCount: number
+}
+
+const partsPerMerge = 16
+/** Of one request, if the file was not sent for long. */
+const maxUploadBytes = 8 * 1024 * 1024
+const retryDelayMs = 2000
+
+export class SegmentUploader implements AppendOnlyFile {
+  readonly name: string
+  size = 0
+  /** Bytes that are in the bucket. */
+  uploadedSize = 0
+  readonly #bucket: Bucket
+  readonly #keyPrefix: string
+  readonly #options: UploadOptions
+  #uploadedParts: UploadedPart[] = []
+  #pending: Buffer[] = []
+  #timer: Timer | undefined
+  /** One request after the other. What has failed for good fails for ever. */
+  #queue: Promise<void> = Promise.resolve()
+  #failure: unknown
+
+  constructor(bucket: Bucket, keyPrefix: string, name: string, options: UploadOptions) {
+    this.name = name
+    this.#bucket = bucket
+    this.#keyPrefix = keyPrefix
+    this.#options = options
+  }
+
+  async append(parts: readonly Uint8Array[]): Promise<void> {
+    if (this.#failure !== undefined) throw this.#failure
+    const bytes = Buffer.concat(parts)
+    this.#pending.push(bytes)
+    this.size += bytes.length
+    const { clock, intervalMs } = this.#options
+    this.#timer ??= clock.after(intervalMs, () => void this.sync().catch(() => {}))
+  }
+
+  sync(): Promise<void> {
+    this.#timer?.cancel()
+    this.#timer = undefined
+    return this.#enqueue(() => this.#uploadPending())
+  }
+
+  /** Makes one object of it, which nobody has to wait for. */
+  async close(): Promise<void> {
+    this.#timer?.cancel()
+    const finish = async (): Promise<void> => {
+      await this.#merge(this.#uploadedParts)
+      this.#uploadedParts = []
+    }
+    this.#enqueue(finish).catch(() => {})
+  }
+
+  /** Resolves when nothing is under way. */
+  get settled(): Promise<unknown> {
+    return this.#queue.catch(() => {})
+  }
+
+  #enqueue(task: () => Promise<void>): Promise<void> {
+    this.#queue = this.#queue.then(task)
+    this.#queue.catch((error) => {
+      this.#failure = error
+    })
+    return this.#queue
+  }
+
+  async #uploadPending(): Promise<void> {
+    while (this.#pending.length > 0) {
+      let count = 0
+      for (let size = 0; count < this.#pending.length && size < maxUploadBytes; count++) {
+        size += this.#pending[count]?.length ?? 0
+      }
+      const bytes = Buffer.concat(this.#pending.splice(0, count))
+      const start = this.uploadedSize
+      await this.#withRetry(() =>
+        this.#bucket.write(this.#objectKey(start), bytes, { ifAbsent: true }),
+      )
+      this.#uploadedParts.push({ start, bytes, mergeCount: 0 })
+      this.uploadedSize += bytes.length
+      await this.#mergeIfDue()
+    }
+  }
+
+  async #mergeIfDue(): Promise<void> {
+    for (;;) {
+      const newestParts = this.#uploadedParts.slice(-partsPerMerge)
+      const isDue = newestParts.every(({ mergeCount }) => mergeCount === newestParts[0]?.mergeCount)
+      if (newestParts.length < partsPerMerge || !isDue) return
+      await this.#merge(newestParts)
+    }
+  }
+
+  /** The first object gets the bytes of all; only then the others go. */
+  async #merge(parts: readonly UploadedPart[]): Promise<void> {
+    const [first, ...others] = parts
+    if (first === undefined || others.length === 0) return
+    await this.#withRetry(async () => {
+      const upload = this.#bucket.upload(this.#objectKey(first.start))
+      for (const { bytes } of parts) await upload.append([bytes])
+      await upload.finish()
+    })
+    await this.#withRetry(() =>
+      this.#bucket.remove(others.map(({ start }) => this.#objectKey(start))),
+    )
+    const bytes = Buffer.concat(parts.map((part) => part.bytes))
+    this.#uploadedParts.splice(-parts.length, parts.length, {
+      ...first,
+      bytes,
+      mergeCount: first.mergeCount + 1,
+    })
+  }
+
+  #objectKey(start: number): string {
+    return `${this.#keyPrefix}${partName(this.name, start)}`
+  }
+
+  /** Tries until it is done, as long as nobody but time can help. */
+  async #withRetry(task: () => Promise<void>): Promise<void> {
+    const { clock, signal, log } = this.#options
+    for (let isLogged = false; ; isLogged = true) {
+      try {
+        await task()
+        if (isLogged) log(`${this.#bucket.name} takes changes again: continues`)
+        return
+      } catch (error) {
+        if (!(error instanceof BucketError)) throw error
+        if (error.code === 'EEXIST') throw new SecondWriterError(this.#bucket.name)
+        const isTransient = error.isTransient || isDiskFullError(error)
+        if (!isTransient || signal.aborted) throw error
+        if (!isLogged) log(`${error.message}: tries again, and keeps changes meanwhile`)
+        await pause({ clock }, retryDelayMs)
+      }
+    }
+  }
+}

@@ -1,0 +1,71 @@
+// proof.ts: that a backup was compared with its cluster, and what that says: one small file, which
+// the next comparison replaces.
+//
+//     verified-20261223T140501Z.json
+import type { Store } from './store.js'
+
+export interface Verification {
+  /** When the cluster was asked. */
+  readonly time: number
+  readonly history: string
+  readonly revision: number
+  /** The snapshot that the compared state was made from. */
+  readonly snapshot: string
+}
+
+/** Persisted format: the contents of a `verified-*.json` file. */
+interface StoredVerification {
+  readonly time: number
+  readonly history: string
+  readonly revision: number
+  readonly snapshot: string
+}
+
+const fileNamePattern = /^verified-\d{8}T\d{6}Z\.json$/
+
+const isVerificationFile = (name: string): boolean => fileNamePattern.test(name)
+
+/** Undefined: there is none, or it was not written to its end. */
+export async function readVerification(store: Store): Promise<Verification | undefined> {
+  const name = (await store.list()).map((file) => file.name).findLast(isVerificationFile)
+  if (name === undefined) return undefined
+  await using handle = await store.open(name)
+  const content = Buffer.alloc(await handle.size())
+  await handle.read(content, 0)
+  return parseVerification(content.toString())
+}
+
+function parseVerification(text: string): Verification | undefined {
+  try {
+    const stored: StoredVerification = JSON.parse(text)
+    return {
+      time: Number(stored.time),
+      history: stored.history,
+      revision: Number(stored.revision),
+      snapshot: stored.snapshot,
+    }
+  } catch {
+    return undefined
+  }
+}
+
+export async function writeVerification(store: Store, verification: Verification): Promise<void> {
+  const existing = (await store.list()).map(({ name }) => name).filter(isVerificationFile)
+  const timestamp = new Date(verification.time).toISOString().replace(/[-:]|\.\d+/g, '')
+  const name = `verified-${timestamp}.json`
+  if (existing.includes(name)) return
+  const stored: StoredVerification = {
+    time: verification.time,
+    history: verification.history,
+    revision: verification.revision,
+    snapshot: verification.snapshot,
+  }
+  const file = await store.create(name)
+  try {
+    await file.append([Buffer.from(`${JSON.stringify(stored)}\n`)])
+    await file.sync()
+  } finally {
+    await file.close()
+  }
+  for (const oldName of existing) await store.remove(oldName)
+}

@@ -1,0 +1,201 @@
+// backup.ts: a backup that follows a cluster, at any moment that it has: a revision, a time, or the
+// newest. What it does not have is refused, with the nearest moments that it has.
+
+import type { KeyRange } from '../../connection/key-range.js'
+import type { Clock } from '../../platform/clock.js'
+import type { Files } from '../../platform/files.js'
+import type { Change } from '../../protocol/etcd/key-value-view.js'
+import { type Chain, lastSegment, type Run, readChain } from '../backup/chain.js'
+import { changedKeys, changesBetween, segmentsBetween } from '../backup/changed-keys.js'
+import { fileKindOf } from '../backup/file-names.js'
+import { readKeyHistory } from '../backup/key-history.js'
+import { coverageOf, momentAt, openMomentRecords } from '../backup/moment.js'
+import { openStore, type StoreDeps } from '../backup/open-store.js'
+import type { Store } from '../backup/store.js'
+import { revisionAtTime, type TimeLookup } from '../backup/timeline.js'
+import type { Records } from '../snapshot/records.js'
+import { keysChangedSinceBackup } from './followed-cluster.js'
+import { RecordsSource, toInterval } from './snapshot-source.js'
+import {
+  type ComparableSource,
+  compactedRevisionMessage,
+  futureRevisionMessage,
+  type Latin1Keys,
+  type LiveCluster,
+  type Source,
+  SourceError,
+} from './source.js'
+import { formatLocalTime, parseTime } from './time-spec.js'
+
+interface MomentSpec {
+  path: string
+  revision?: number | undefined
+  /** As typed: see time-word.ts. */
+  time?: string | undefined
+}
+
+interface MomentDeps extends StoreDeps {
+  clock: Pick<Clock, 'wall'>
+}
+
+/** To compare fewer keys takes less than to ask the cluster for its past. */
+const watchKeysMin = 1000
+
+/** With more changes, a comparison of all keys takes less memory, and not much longer. */
+const changedKeysMax = 50_000
+
+export async function isBackup(path: string, files: Files): Promise<boolean> {
+  if ((await files.stat(path))?.isDirectory !== true) return false
+  return (await files.list(path)).some((name) => fileKindOf(name) !== undefined)
+}
+
+/** Throws SourceError for what the backup does not have. */
+export async function resolveMoment(deps: MomentDeps, spec: MomentSpec) {
+  const { path } = spec
+  const store = await openStore(path, deps)
+  const chain = await readChain(store)
+  const newest = lastSegment(chain)
+  if (newest === undefined) throw new SourceError(`${path} has no changes yet`)
+  const position =
+    spec.time === undefined
+      ? { history: newest.header.history, revision: spec.revision ?? newest.last }
+      : await resolveTime(store, chain, { path, time: spec.time, now: deps.clock.wall() })
+  const moment = momentAt(chain, position)
+  if (moment === undefined) {
+    throw new SourceError(
+      [missingRevisionMessage(path, chain, position), ...chain.problems].join('; '),
+    )
+  }
+  return { store, chain, history: position.history, moment }
+}
+
+/** Throws SourceError, SnapshotError or CorruptionError. */
+export async function openBackupSource(
+  deps: StoreDeps & { clock: Clock },
+  spec: MomentSpec,
+): Promise<Source> {
+  const { clock } = deps
+  const { store, chain, history, moment } = await resolveMoment(deps, spec)
+  const records = await openMomentRecords(store, moment)
+  const { revision } = moment
+  return new BackupSource(spec.path, { store, chain, history, revision, records, clock })
+}
+
+interface OpenBackup {
+  store: Store
+  chain: Chain
+  history: string
+  revision: number
+  records: Records
+  clock: Clock
+}
+
+class BackupSource extends RecordsSource {
+  readonly hasTimes = true
+  readonly #backup: OpenBackup
+  /** Of its history. */
+  readonly #runs: readonly Run[]
+  /** What clusters have changed since the backup ends. */
+  readonly #changedSinceBackup = new WeakMap<
+    LiveCluster,
+    ReturnType<typeof keysChangedSinceBackup>
+  >()
+
+  constructor(name: string, backup: OpenBackup) {
+    super(name, backup.records, backup.revision)
+    this.#backup = backup
+    this.#runs = backup.chain.runs.filter(
+      ({ segments: [first] }) => first?.header.history === backup.history,
+    )
+  }
+
+  override get timeline(): string {
+    return `history ${this.#backup.history}`
+  }
+
+  /** Of all snapshots, whatever was compacted since. */
+  override changes(range: KeyRange): AsyncIterable<readonly Change[]> {
+    const { store, revision } = this.#backup
+    return readKeyHistory(store, this.#runs, { interval: toInterval(range), revision })
+  }
+
+  changesUntil(range: KeyRange, to: number): AsyncIterable<readonly Change[]> | undefined {
+    const { store, revision: after } = this.#backup
+    const files = segmentsBetween(this.#runs, { after, to })
+    return files && changesBetween(store, files, { interval: toInterval(range), after, to })
+  }
+
+  async touched(range: KeyRange, other: ComparableSource): Promise<Latin1Keys | undefined> {
+    // One key is read at once.
+    if (range.range_end.length === 0) return undefined
+    const { running } = other
+    if (running === undefined) {
+      const isSameHistory = other instanceof BackupSource && other.timeline === this.timeline
+      return isSameHistory ? this.#changedKeys(range, await other.revision()) : undefined
+    }
+    const [count = 0] = await running.counts([range])
+    if (count < watchKeysMin) return undefined
+    const pendingKeys =
+      this.#changedSinceBackup.get(running) ??
+      keysChangedSinceBackup(this.#backup, running, changedKeysMax)
+    this.#changedSinceBackup.set(running, pendingKeys)
+    const laterKeys = await pendingKeys
+    if (laterKeys === undefined) return undefined
+    const last = lastSegment(this.#backup.chain)?.last ?? 0
+    return this.#changedKeys(range, Math.min(last, await running.revision()), laterKeys)
+  }
+
+  /** Until another revision of the backup, and `later`. */
+  async #changedKeys(
+    range: KeyRange,
+    revision: number,
+    laterKeys: Latin1Keys = [],
+  ): Promise<Latin1Keys | undefined> {
+    const { store, revision: ownRevision } = this.#backup
+    const [after, to] = [Math.min(ownRevision, revision), Math.max(ownRevision, revision)]
+    const query = { interval: toInterval(range), after, to, maxKeys: changedKeysMax }
+    const keys = await changedKeys(store, this.#runs, query)
+    if (keys === undefined) return undefined
+    return [...new Set([...keys, ...laterKeys])].sort()
+  }
+}
+
+async function resolveTime(
+  store: Store,
+  chain: Chain,
+  { path, time: timeText, now }: { path: string; time: string; now: number },
+): Promise<{ history: string; revision: number }> {
+  const time = parseTime(timeText, now)
+  if (time > now)
+    throw new SourceError(`${timeText} has not come yet: it is ${formatLocalTime(now)}`)
+  const result = await revisionAtTime(store, chain, time)
+  if (result.kind === 'found') return result
+  throw new SourceError(
+    `${path} does not know what there was at ${formatLocalTime(time)}: ${explainMissingTime(result)}`,
+  )
+}
+
+function explainMissingTime(result: Exclude<TimeLookup, { kind: 'found' }>): string {
+  if (result.kind === 'tooEarly') return `it begins at ${formatLocalTime(result.first)}`
+  if (result.kind === 'tooLate') return `it ends at ${formatLocalTime(result.last)}`
+  const { before, after } = result
+  const span = `from ${formatLocalTime(before.time)} to ${formatLocalTime(after.time)} nobody listened`
+  return `${span}; the nearest moments are @${before.revision} before and @${after.revision} after`
+}
+
+function missingRevisionMessage(
+  path: string,
+  chain: Chain,
+  { history, revision }: { history: string; revision: number },
+): string {
+  const covered = coverageOf(chain, history)
+  const before = covered.findLast(({ to }) => to < revision)?.to
+  const after = covered.find(({ from }) => from > revision)?.from
+  const [first, last] = [covered[0]?.from ?? 0, covered.at(-1)?.to ?? 0]
+  if (first > revision) return compactedRevisionMessage(path, revision, first)
+  if (covered.length > 0 && last < revision) return futureRevisionMessage(path, revision, last)
+  const problem = `${path} does not have revision ${revision}`
+  if (covered.length === 0 && chain.problems.length > 0) return problem
+  if (covered.length === 0) return `${problem}: its first snapshot is not finished`
+  return `${problem}; the nearest moments are @${before} and @${after}`
+}

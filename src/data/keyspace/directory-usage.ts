@@ -1,0 +1,132 @@
+// name-usage.ts: what the names on a level take, and those on the levels below it down to a depth:
+// a sum over all their keys. Keys come in order, so that a name is done with when a key lies behind
+// it.
+import { prefixRange } from '../../connection/key-range.js'
+import { childPrefix, type KeyDirectory, segmentEnd, startsWith } from './key-directory.js'
+import type { KeyUsage, Source } from './source.js'
+
+export interface EntryUsage {
+  /** From the level on; it ends with the separator when there is more below. */
+  readonly path: Buffer
+  keyCount: number
+  bytes: number
+  /** Of older revisions and deleted keys; undefined where only the present is known. */
+  pastBytes: number | undefined
+}
+
+interface DirectoryUsage {
+  /** The largest first. */
+  readonly names: readonly EntryUsage[]
+  /** Smaller names that found no place among them. */
+  readonly omittedCount: number
+  readonly total: EntryUsage
+}
+
+/** More names than anybody reads. A level may have millions, and each takes memory here. */
+const entriesMaxDefault = 100_000
+
+export async function measureDirectory(
+  source: Pick<Source, 'usage'>,
+  directory: KeyDirectory,
+  { depthMax, namesMax = entriesMaxDefault }: { depthMax: number; namesMax?: number },
+): Promise<DirectoryUsage> {
+  const base = childPrefix(directory)
+  const total = emptyUsage(base)
+  const largest = new LargestEntries(namesMax)
+  /** What the last key lies below, outermost first, and where that begins in its keys. */
+  const ancestors: { name: EntryUsage; below: Buffer }[] = []
+  for await (const keys of source.usage(prefixRange(base))) {
+    for (let from = 0; from < keys.length; ) {
+      const key = keys[from]?.key ?? base
+      for (
+        let last = ancestors.at(-1);
+        last && !startsWith(key, last.below);
+        last = ancestors.at(-1)
+      ) {
+        largest.add(last.name)
+        ancestors.pop()
+      }
+      let to = from + 1
+      let at = ancestors.at(-1)?.below.length ?? base.length
+      while (ancestors.length < depthMax) {
+        const end = segmentEnd(key, at, directory.separator)
+        const name = emptyUsage(Buffer.from(key.subarray(base.length, end)))
+        if (end === undefined) {
+          largest.add(addUsage(name, keys, from, to))
+          break
+        }
+        ancestors.push({ name, below: Buffer.from(key.subarray(0, end)) })
+        at = end
+      }
+      const deepest = ancestors[depthMax - 1]
+      if (deepest !== undefined) to = endOfPrefix(keys, from, deepest.below)
+      for (const { name } of ancestors) addUsage(name, keys, from, to)
+      addUsage(total, keys, from, to)
+      from = to
+    }
+  }
+  for (const { name } of ancestors) largest.add(name)
+  return { ...largest.sorted(), total }
+}
+
+/**
+ * Where the keys end that lie below it; the first one does. They are in order: steps that grow as
+ * long as they stay below find the end without a look at most of them.
+ */
+function endOfPrefix(keys: readonly KeyUsage[], first: number, prefix: Buffer): number {
+  let end = first + 1
+  for (let step = 1; step > 0; ) {
+    const last = keys[end + step - 1]
+    const hasPrefix = last !== undefined && startsWith(last.key, prefix)
+    if (hasPrefix) end += step
+    step = hasPrefix ? step * 2 : step >> 1
+  }
+  return end
+}
+
+const emptyUsage = (path: Buffer): EntryUsage => ({
+  path,
+  keyCount: 0,
+  bytes: 0,
+  pastBytes: undefined,
+})
+
+function addUsage(
+  entry: EntryUsage,
+  keys: readonly KeyUsage[],
+  from: number,
+  to: number,
+): EntryUsage {
+  for (let at = from; at < to; at++) {
+    const usage = keys[at]
+    if (usage === undefined) break
+    if (usage.isDeleted !== true) entry.keyCount++
+    entry.bytes += usage.sizeBytes
+    if (usage.pastBytes !== undefined) entry.pastBytes = (entry.pastBytes ?? 0) + usage.pastBytes
+  }
+  return entry
+}
+
+/** Keeps the largest names; twice as many as wanted are held before the smaller half goes. */
+class LargestEntries {
+  readonly #max: number
+  #entries: EntryUsage[] = []
+  #omittedCount = 0
+
+  constructor(max: number) {
+    this.#max = max
+  }
+
+  add(entry: EntryUsage): void {
+    this.#entries.push(entry)
+    if (this.#entries.length >= 2 * this.#max) this.sorted()
+  }
+
+  sorted(): Omit<DirectoryUsage, 'total'> {
+    const size = ({ bytes, pastBytes = 0 }: EntryUsage): number => bytes + pastBytes
+    this.#entries.sort((a, b) => size(b) - size(a) || Buffer.compare(a.path, b.path))
+    this.#omittedCount += Math.max(0, this.#entries.length - this.#max)
+    this.#entries = this.#entries.slice(0, this.#max)
+    return { names: this.#entries, omittedCount: this.#omittedCount }
+  }
+}

@@ -1,0 +1,100 @@
+// open.ts: the source that a word names. Only the code of that kind of source is loaded.
+
+import type { CallOptions } from '../../connection/calls.js'
+import type { Connection } from '../../connection/connection.js'
+import type { KeyRange } from '../../connection/key-range.js'
+import type { Clock } from '../../platform/clock.js'
+import type { Files } from '../../platform/files.js'
+import type { StoreDeps } from '../backup/open-store.js'
+import { parseS3Location } from '../s3/location.js'
+import type { ClusterBackup } from './older-changes.js'
+import { type Source, SourceError } from './source.js'
+import { type OtherCluster, otherClusterOf, type SourceSpec } from './source-spec.js'
+
+export interface OpenSourceDeps extends StoreDeps {
+  /** To the cluster that the flags name, or to another one. */
+  connect(cluster?: OtherCluster): Promise<Connection>
+  /** Of the cluster that the flags name. */
+  endpoints(): Promise<readonly string[]>
+  /** The context that they come from. */
+  context?: string | undefined
+  /** That of the cluster, if it has one. */
+  backup?: ClusterBackup | undefined
+  call: CallOptions
+  clock: Clock
+}
+
+/** Throws SourceError for what is not there. A cluster is not asked before its first reading. */
+export async function openSource(spec: SourceSpec, deps: OpenSourceDeps): Promise<Source> {
+  if (spec.kind === 'path') return openPathSource(deps, spec)
+  if (spec.time !== undefined) throw new SourceError(clusterTimeMessage(spec))
+  const cluster = otherClusterOf(spec)
+  const connection = await deps.connect(cluster)
+  const name = cluster === undefined ? await defaultClusterName(deps) : clusterName(cluster)
+  const { createClusterSource } = await import('./cluster-source.js')
+  const { backup } = deps
+  const olderChanges =
+    backup &&
+    (async (range: KeyRange, revision: number) => {
+      const older = await import('./older-changes.js')
+      return older.readOlderChanges({ ...deps, ...backup, connection }, range, revision)
+    })
+  const { revision } = spec
+  return createClusterSource({ ...deps, connection }, { name, revision, olderChanges })
+}
+
+const clusterName = (cluster: OtherCluster): string =>
+  'context' in cluster ? cluster.context : cluster.endpoints.join(',')
+
+const defaultClusterName = async ({ context, endpoints }: OpenSourceDeps): Promise<string> =>
+  context ?? (await endpoints()).join(',')
+
+interface PathSpec {
+  path: string
+  revision?: number
+  time?: string
+}
+
+async function openPathSource(deps: StoreDeps & Pick<OpenSourceDeps, 'clock'>, spec: PathSpec) {
+  const { files } = deps
+  const { path, revision, time } = (await literalPathSpec(spec, files)) ?? spec
+  const { openBackupSource, isBackup } = await import('./backup-source.js')
+  if (await isBackup(path, files)) return openBackupSource(deps, { path, revision, time })
+  if (parseS3Location(path) !== undefined && (await files.stat(path))?.isDirectory) {
+    throw new SourceError(`${path} is a folder without a backup: name a snapshot in it, or another`)
+  }
+  if (time === undefined) return openFileSource(files, { path, revision })
+  const problem = (await files.exists(path))
+    ? `${path} has no times, only a backup made by \`backup follow\` has`
+    : `${path}: no such file or directory`
+  throw new SourceError(problem)
+}
+
+/** A file that is called like this, `@` included, is meant first. */
+async function literalPathSpec(spec: PathSpec, files: Files): Promise<PathSpec | undefined> {
+  const moment = spec.time ?? spec.revision
+  const path = `${spec.path}@${moment}`
+  return moment !== undefined && (await files.exists(path)) ? { path } : undefined
+}
+
+async function openFileSource(
+  files: Files,
+  { path, revision }: { path: string; revision: number | undefined },
+): Promise<Source> {
+  const { openExport } = await import('./open-export.js')
+  const exportSource = await openExport(path, { files, mayLackFiles: false })
+  if (exportSource === undefined)
+    return (await import('./snapshot-source.js')).openSnapshotSource({ files }, { path, revision })
+  if (revision === undefined) return exportSource
+  await exportSource.close()
+  const problem = `${path} is an export, which has one revision`
+  throw new SourceError(`${problem} (${await exportSource.revision()}): leave out @${revision}`)
+}
+
+/** A cluster knows revisions only. */
+function clusterTimeMessage(spec: SourceSpec): string {
+  const cluster = otherClusterOf(spec)
+  const name = cluster === undefined ? 'this cluster' : clusterName(cluster)
+  const advice = 'name its backup, as in --from FOLDER@14:05, or tie it to a context'
+  return `${name} cannot say what there was at a time: ${advice}: context set NAME --backup FOLDER`
+}

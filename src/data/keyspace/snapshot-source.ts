@@ -1,0 +1,137 @@
+// file.ts: the keys of a snapshot file or of the data directory of a stopped member, now or at any
+// revision that they keep, without a server.
+
+import { type KeyRange, openEnd } from '../../connection/key-range.js'
+import type { Files } from '../../platform/files.js'
+import type { Change, KeyValueView } from '../../protocol/etcd/key-value-view.js'
+import { readRecordChanges } from '../snapshot/changes.js'
+import type { Interval } from '../snapshot/interval.js'
+import { KeyReader } from '../snapshot/key-reader.js'
+import { openMemberRecords } from '../snapshot/member-records.js'
+import { openRecords, type Records } from '../snapshot/records.js'
+import { lookUpByScan } from './key-lookup.js'
+import {
+  compactedRevisionMessage,
+  futureRevisionMessage,
+  type KeyUsage,
+  type LookupOptions,
+  type LookupResults,
+  type ReadOptions,
+  type Source,
+  SourceError,
+} from './source.js'
+
+interface SnapshotSourceOptions {
+  path: string
+  /** Absent: the newest that the file has. */
+  revision?: number | undefined
+}
+
+/** Throws SourceError, SnapshotError or CorruptionError. */
+export async function openSnapshotSource(
+  { files }: { files: Files },
+  { path, revision }: SnapshotSourceOptions,
+): Promise<Source> {
+  const isDirectory = (await files.stat(path))?.isDirectory === true
+  const open = isDirectory ? openMemberRecords : openRecords
+  const records = await open(path, { files }).catch((error) => {
+    if (!(error instanceof Error) || error.name !== 'CorruptionError') throw error
+    const description = isDirectory ? 'no data directory' : 'neither an export nor a snapshot'
+    const problem = `${path} is ${description} of etcd, or a damaged one: ${error.message}`
+    throw new SourceError(problem, { cause: error })
+  })
+  const { compactRevision, lastRevision } = records
+  const isCompacted = revision !== undefined && revision < compactRevision
+  if (isCompacted || (revision ?? 0) > lastRevision) {
+    await records.close()
+    const requestedRevision = revision ?? 0
+    if (isCompacted)
+      throw new SourceError(compactedRevisionMessage(path, requestedRevision, compactRevision))
+    throw new SourceError(futureRevisionMessage(path, requestedRevision, lastRevision))
+  }
+  return new SnapshotSource(path, records, revision ?? lastRevision)
+}
+
+/** The keys of records, wherever those are kept, as they were at a revision. */
+export class RecordsSource implements Source {
+  readonly name: string
+  readonly #records: Records
+  readonly #revision: number
+  readonly #reader: KeyReader
+  #ttls: Promise<ReadonlyMap<bigint, number>> | undefined
+
+  /** Closes the records at its end. */
+  constructor(name: string, records: Records, revision: number) {
+    this.name = name
+    this.#records = records
+    this.#revision = revision
+    this.#reader = new KeyReader(records, revision)
+  }
+
+  get timeline(): string {
+    return this.name
+  }
+
+  async revision(): Promise<number> {
+    return this.#revision
+  }
+
+  pairs(
+    range: KeyRange,
+    { detail, isWanted }: ReadOptions = {},
+  ): AsyncIterable<readonly KeyValueView[]> {
+    return this.#reader.pairs(toInterval(range), { withValues: detail === 'values', isWanted })
+  }
+
+  changes(range: KeyRange): AsyncIterable<readonly Change[]> {
+    return readRecordChanges(this.#records, toInterval(range), this.#revision)
+  }
+
+  usage(range: KeyRange): AsyncIterable<readonly KeyUsage[]> {
+    return this.#reader.usage(toInterval(range))
+  }
+
+  async get(keys: readonly Buffer[]): Promise<(KeyValueView | undefined)[]> {
+    const kvs: (KeyValueView | undefined)[] = []
+    for (const key of keys) kvs.push(await this.#reader.get(key))
+    return kvs
+  }
+
+  each(keys: readonly Buffer[], options?: LookupOptions): AsyncIterable<LookupResults> {
+    return lookUpByScan(this, keys, options)
+  }
+
+  async counts(ranges: readonly KeyRange[]): Promise<number[]> {
+    const counts: number[] = []
+    for (const range of ranges) counts.push(await this.#reader.count(toInterval(range)))
+    return counts
+  }
+
+  async ttlOf(lease: bigint): Promise<number | undefined> {
+    this.#ttls ??= this.#records.ttls()
+    return (await this.#ttls).get(lease)
+  }
+
+  close(): Promise<void> {
+    return this.#records.close()
+  }
+}
+
+/** A range as etcd writes it, as an interval: see key-range.ts. */
+export function toInterval({ key, range_end: end }: KeyRange): Interval {
+  if (end.length === 0) return { from: key, end: Buffer.concat([key, Buffer.of(0)]) }
+  return { from: key, end: end.equals(openEnd) ? undefined : end }
+}
+
+class SnapshotSource extends RecordsSource {
+  readonly #oldestRevision: number
+
+  constructor(name: string, records: Records, revision: number) {
+    super(name, records, revision)
+    this.#oldestRevision = Math.max(1, records.compactRevision)
+  }
+
+  async oldestRevision(): Promise<number> {
+    return this.#oldestRevision
+  }
+}

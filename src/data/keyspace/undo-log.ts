@@ -1,0 +1,249 @@
+// saved-past.ts: what keys held before tsctl changed them, kept on this machine, because a cluster
+// forgets it at its next compaction. A file for each command, readable by its owner alone:
+//
+//     undo-1766524800123-cdf818194e3a8c32-26-31.jsonl    when, cluster, first and last revision
+//     {"key":"app/a","revision":26,"value":"1"}          changed at 26, was 1 before
+//     {"key":"app/b","revision":26}                      new at 26
+//     {"key":"app/c","revision":31,"isDeleted":true,"value":"3","lease":"694d81"}
+//     {"endpoints":["10.0.0.7:2379"]}                    where the cluster was
+//
+// Clusters that were started with the same settings have the same id. So one has to be where it
+// was, too; the newest file that knows a revision counts, and none with later ones than there are.
+import { isUtf8 } from 'node:buffer'
+import path from 'node:path'
+import type { KeyRange } from '../../connection/key-range.js'
+import type { Files } from '../../platform/files.js'
+import { type Row, readJsonRows, rowBytes, rowLease } from './export-file.js'
+import { compareToRange } from './export-source.js'
+import { createKeyValue } from './key-values.js'
+import { type LeaseRule, type PlanItem, planChange } from './plan.js'
+import type { Source } from './source.js'
+import type { RevisionSpan } from './touched-keys.js'
+
+export interface UndoFolder {
+  readonly files: Files
+  readonly folder: string
+  readonly wallMs: number
+}
+
+export interface PreviousValue {
+  readonly value: Buffer
+  readonly lease: bigint
+}
+
+export interface UndoEntry {
+  readonly key: Buffer
+  readonly before: PreviousValue | undefined
+  readonly isDeleted: boolean
+}
+
+const bytesMax = 100 * 1024 * 1024
+const ageMaxMs = 7 * 24 * 60 * 60 * 1000
+
+interface ClusterIdentity {
+  /** In hexadecimal. */
+  readonly clusterId: string
+  readonly endpoints: readonly string[]
+}
+
+/** Persisted format: the last line of an undo file. */
+interface StoredUndoTrailer {
+  readonly endpoints: readonly string[]
+}
+
+/** The same port, however it is written. */
+const normalizeEndpoint = (endpoint: string): string =>
+  endpoint.replace(/^https?:\/\//, '').replace(/^localhost(?=:|$)/, '127.0.0.1')
+
+interface UndoFile {
+  readonly name: string
+  readonly wallMs: number
+  /** Undefined: not finished. */
+  readonly coverage: { clusterId: string; first: number; last: number } | undefined
+}
+
+/** The newest first. */
+async function listUndoFiles({ files, folder }: UndoFolder): Promise<UndoFile[]> {
+  if (!(await files.exists(folder))) return []
+  const undoFiles = (await files.list(folder)).flatMap((name): UndoFile[] => {
+    const match = /^undo-(\d+)-(?:([0-9a-f]+)-(\d+)-(\d+)\.jsonl|.*\.part)$/.exec(name)
+    if (match === null) return []
+    const [, wall, clusterId, first, last] = match
+    const coverage =
+      clusterId === undefined ? undefined : { clusterId, first: Number(first), last: Number(last) }
+    return [{ name, wallMs: Number(wall), coverage }]
+  })
+  return undoFiles.sort((one, other) => other.wallMs - one.wallMs)
+}
+
+/** Writes one file. Errors are those of the disk, or say that it has become too large. */
+export class UndoWriter {
+  readonly #undoFolder: UndoFolder
+  readonly #file: string
+  #handle: Awaited<ReturnType<Files['open']>> | undefined
+  #size = 0
+  #writing: Promise<void>
+
+  constructor(undoFolder: UndoFolder, random: number) {
+    this.#undoFolder = undoFolder
+    this.#file = path.join(undoFolder.folder, `undo-${undoFolder.wallMs}-${random}.part`)
+    this.#writing = this.#open()
+    this.#writing.catch(() => undefined)
+  }
+
+  async #open(): Promise<void> {
+    const { files, folder } = this.#undoFolder
+    await files.makeDir(folder)
+    this.#handle = await files.open(this.#file, 'create')
+  }
+
+  /** What one revision changed. After a failure every further call fails, too. */
+  add(keys: readonly UndoEntry[], revision: number): Promise<void> {
+    const text = Buffer.from(keys.map((key) => `${formatEntry(key, revision)}\n`).join(''))
+    this.#writing = this.#writing.then(async () => {
+      if (this.#size + text.length > bytesMax) throw new Error('they take more than 100 MB')
+      await this.#handle?.write([text], this.#size)
+      this.#size += text.length
+    })
+    return this.#writing
+  }
+
+  /** Gives the file its name, and removes what is too old or too much. */
+  async finish(
+    { clusterId, endpoints }: ClusterIdentity,
+    { first, last }: RevisionSpan,
+  ): Promise<void> {
+    const { files, folder, wallMs } = this.#undoFolder
+    await this.#writing
+    const trailer: StoredUndoTrailer = { endpoints: endpoints.map(normalizeEndpoint) }
+    const end = `${JSON.stringify(trailer)}\n`
+    await this.#handle?.write([Buffer.from(end)], this.#size)
+    await this.#handle?.close()
+    this.#handle = undefined
+    const name = `undo-${wallMs}-${clusterId}-${first}-${last}.jsonl`
+    await files.rename(this.#file, path.join(folder, name))
+    let totalBytes = 0
+    for (const other of await listUndoFiles(this.#undoFolder)) {
+      const file = path.join(folder, other.name)
+      totalBytes += (await files.stat(file))?.size ?? 0
+      const isKept = totalBytes <= bytesMax && wallMs - other.wallMs <= ageMaxMs
+      if (other.name !== name && !isKept) await files.remove(file)
+    }
+  }
+
+  /** Leaves nothing behind. */
+  async abandon(): Promise<void> {
+    await this.#writing.catch(() => undefined)
+    await this.#handle?.close().catch(() => undefined)
+    await this.#undoFolder.files.remove(this.#file).catch(() => undefined)
+  }
+}
+
+/**
+ * Persisted format: the line of one key in an undo file. It is built as text, because objects for
+ * JSON.stringify() took a tenth of the time of a large plan.
+ */
+function formatEntry({ key, before, isDeleted }: UndoEntry, revision: number): string {
+  const { value, lease = 0n } = before ?? {}
+  const deletedField = isDeleted ? ',"isDeleted":true' : ''
+  const valueField = value === undefined ? '' : `,${formatBytesField('value', value)}`
+  const leaseField = lease === 0n ? '' : `,"lease":"${BigInt.asUintN(64, lease).toString(16)}"`
+  return `{${formatBytesField('key', key)},"revision":${revision}${deletedField}${valueField}${leaseField}}`
+}
+
+const formatBytesField = (name: string, bytes: Buffer): string =>
+  isUtf8(bytes)
+    ? `"${name}":${JSON.stringify(bytes.toString())}`
+    : `"${name}Base64":"${bytes.toString('base64')}"`
+
+/** What takes revisions back that the cluster itself has forgotten. */
+export interface UndoLog {
+  /** Of keys that stayed since. */
+  planRevert(
+    now: Pick<Source, 'get'>,
+    ranges: readonly KeyRange[],
+    leases: LeaseRule,
+  ): AsyncIterable<readonly PlanItem[]>
+}
+
+/** Undefined unless everything that these revisions did is known. */
+export async function findUndoLog(
+  undoFolder: UndoFolder,
+  cluster: ClusterIdentity & { revision: number },
+  revisions: readonly RevisionSpan[],
+): Promise<UndoLog | undefined> {
+  const isRequested = (revision: number): boolean =>
+    revisions.some(({ first, last }) => first <= revision && revision <= last)
+  const clusterEndpoints = new Set<unknown>(cluster.endpoints.map(normalizeEndpoint))
+  const coveredRevisions = new Set<number>()
+  const selectedFiles: { name: string; revisions: ReadonlySet<number> }[] = []
+  for (const { name, coverage } of await listUndoFiles(undoFolder)) {
+    if (coverage?.clusterId !== cluster.clusterId || coverage.last > cluster.revision) continue
+    if (!revisions.some(({ first, last }) => coverage.first <= last && first <= coverage.last))
+      continue
+    const fileRevisions = new Set<number>()
+    let hasSameEndpoint = false
+    for await (const rows of readUndoRows(undoFolder, name)) {
+      for (const row of rows) {
+        const { endpoints } = row.fields
+        if (Array.isArray(endpoints))
+          hasSameEndpoint = endpoints.some((endpoint) => clusterEndpoints.has(endpoint))
+        else fileRevisions.add(rowRevision(row))
+      }
+    }
+    if (!hasSameEndpoint) continue
+    const newRevisions = new Set(
+      [...fileRevisions].filter(
+        (revision) => isRequested(revision) && !coveredRevisions.has(revision),
+      ),
+    )
+    for (const revision of newRevisions) coveredRevisions.add(revision)
+    if (newRevisions.size > 0) selectedFiles.push({ name, revisions: newRevisions })
+  }
+  const requestedCount = revisions.reduce((sum, { first, last }) => sum + last - first + 1, 0)
+  if (coveredRevisions.size < requestedCount) return undefined
+  return {
+    async *planRevert(now, ranges, leases) {
+      for (const { name, revisions: fileRevisions } of selectedFiles) {
+        for await (const rows of readUndoRows(undoFolder, name)) {
+          const selectedRows = rows.filter(
+            (row) => fileRevisions.has(rowRevision(row)) && isInRanges(rowKey(row), ranges),
+          )
+          yield await planRevertRows(selectedRows, now, leases)
+        }
+      }
+    },
+  }
+}
+
+const rowRevision = ({ fields }: Row): number => Number(fields.revision)
+const rowKey = ({ fields }: Row): Buffer => rowBytes(fields, 'key') ?? Buffer.alloc(0)
+const isInRanges = (key: Buffer, ranges: readonly KeyRange[]): boolean =>
+  ranges.some((range) => compareToRange(key, range) === 0)
+
+async function* readUndoRows(
+  { files, folder }: UndoFolder,
+  name: string,
+): AsyncGenerator<readonly Row[]> {
+  const file = path.join(folder, name)
+  await using handle = await files.open(file, 'read')
+  const read = handle.read.bind(handle)
+  for await (const { rows } of readJsonRows({ name: file, read }, { offset: 0, line: 1 }))
+    yield rows
+}
+
+async function planRevertRows(
+  rows: readonly Row[],
+  now: Pick<Source, 'get'>,
+  leases: LeaseRule,
+): Promise<PlanItem[]> {
+  const current = await now.get(rows.map(rowKey))
+  return rows.flatMap((row, index): PlanItem[] => {
+    const [key, before, value] = [rowKey(row), current[index], rowBytes(row.fields, 'value')]
+    const expectedRevision = row.fields.isDeleted === true ? undefined : rowRevision(row)
+    if (before?.modRevision !== expectedRevision) return ['newer']
+    if (value !== undefined && before?.value.equals(value)) return []
+    const after = value && createKeyValue({ key, value, lease: rowLease(row.fields) })
+    return [planChange({ key, before, after }, { prune: true, onlyNew: false, leases })]
+  })
+}

@@ -1,0 +1,46 @@
+// unfit-file.ts: why a file is no snapshot, as far as its first bytes and its size tell.
+import type { FileHandle } from '../../platform/files.js'
+import { hasDigest } from './digest.js'
+
+const gzipMagic = Buffer.of(0x1f, 0x8b)
+const zstdMagic = Buffer.of(0x28, 0xb5, 0x2f, 0xfd)
+
+/** Where the first page of a database says how large it is: page size, and count of pages. */
+const magicOffset = 16
+const databaseMagic = 0xed0cdaed
+const pageSizeOffset = 24
+const pageCountOffset = 56
+const headerBytes = 64
+
+/** A line for a person where a part of a database is there. */
+export async function diagnoseTruncation(
+  file: string,
+  handle: FileHandle,
+): Promise<string | undefined> {
+  const header = Buffer.alloc(headerBytes)
+  await handle.read(header, 0)
+  if (header.readUInt32LE(magicOffset) !== databaseMagic) return undefined
+  const expectedBytes =
+    header.readUInt32LE(pageSizeOffset) * Number(header.readBigUInt64LE(pageCountOffset))
+  const size = await handle.size()
+  if (size >= expectedBytes) return undefined
+  const sizeText = `${size} of at least ${expectedBytes} bytes are there`
+  return `${file} is cut off: ${sizeText}, and the rest cannot be made up; take another backup`
+}
+
+/** A line for a person; undefined: nothing is known. */
+export async function diagnoseFile(file: string, handle: FileHandle): Promise<string | undefined> {
+  const header = Buffer.alloc(headerBytes)
+  await handle.read(header, 0)
+  if (header.subarray(0, gzipMagic.length).equals(gzipMagic)) {
+    return `${file} is compressed; unpack it first, with gunzip`
+  }
+  if (header.subarray(0, zstdMagic.length).equals(zstdMagic)) {
+    return `${file} is compressed; unpack it first, with unzstd`
+  }
+  if (header.readUInt32LE(magicOffset) !== databaseMagic) return `${file} is not a snapshot of etcd`
+  const truncation = await diagnoseTruncation(file, handle)
+  if (truncation !== undefined || hasDigest(await handle.size())) return truncation
+  const problem = `has no digest, as a copy of a member's database`
+  return `${file} ${problem}; --skip-hash-check takes it as it is`
+}

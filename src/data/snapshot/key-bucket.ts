@@ -1,0 +1,75 @@
+// history.ts: the `key` bucket of a snapshot file as the history it is: every change of every key
+// in the order of revisions, down to the compaction. Records are read in place.
+
+import type { Files } from '../../platform/files.js'
+import { formatSystemError } from '../../platform/system-error.js'
+import { KeyValueView } from '../../protocol/etcd/key-value-view.js'
+import { type Database, type Leaf, openDatabase } from '../../storage/bbolt/reader.js'
+import { decodeRevision, metaKey, type RevisionKey } from '../../storage/schema.js'
+import { SnapshotError } from './errors.js'
+import { findUserKey, type KeySpan } from './record.js'
+
+/** The revision of a store to which nothing was ever written. */
+export const firstRevision = 1
+
+/** Records side by side, as they stand in a leaf of the `key` bucket. */
+export type RecordBlock = Pick<
+  Leaf,
+  'count' | 'bytes' | 'keyStart' | 'valueStart' | 'valueEnd' | 'offset'
+>
+
+/** What an error names. */
+type NamedFile = Pick<Database, 'file'>
+
+export async function openSnapshot(
+  file: string,
+  { files }: { files: Pick<Files, 'open'> },
+): Promise<Database> {
+  return openDatabase(file, { files }).catch((error) => {
+    if (error instanceof Error && 'syscall' in error) {
+      throw new SnapshotError(formatSystemError('open', file, error), { cause: error })
+    }
+    throw error
+  })
+}
+
+/** -1: never. A compaction counts once it is scheduled: a server that starts resumes it. */
+export async function readCompactRevision(database: Database): Promise<number> {
+  let revision = -1
+  for (const key of [metaKey.scheduledCompactRevision, metaKey.finishedCompactRevision]) {
+    const value = await database.get('meta', key)
+    const decoded = value && decodeRevision(value)
+    if (decoded !== undefined) revision = Math.max(revision, decoded.main)
+  }
+  return revision
+}
+
+export function revisionAt(database: NamedFile, leaf: RecordBlock, index: number): RevisionKey {
+  const revision = decodeRevision(leaf.bytes, leaf.keyStart(index), leaf.valueStart(index))
+  if (revision === undefined) throw undecodableRecordError(database, leaf, index)
+  return revision
+}
+
+/** Where in the bytes of the leaf the user key stands. */
+export function keyAt(database: NamedFile, leaf: RecordBlock, index: number): KeySpan {
+  const key = findUserKey(leaf.bytes, leaf.valueStart(index), leaf.valueEnd(index))
+  if (key === undefined) throw undecodableRecordError(database, leaf, index)
+  return key
+}
+
+export function keyValueAt(database: NamedFile, leaf: RecordBlock, index: number): KeyValueView {
+  try {
+    return new KeyValueView(leaf.bytes, leaf.valueStart(index), leaf.valueEnd(index))
+  } catch {
+    throw undecodableRecordError(database, leaf, index)
+  }
+}
+
+export function undecodableRecordError(
+  database: NamedFile,
+  leaf: RecordBlock,
+  index: number,
+): SnapshotError {
+  const location = `${database.file} at ${leaf.offset(index)}`
+  return new SnapshotError(`cannot read ${location}: the record does not decode`)
+}

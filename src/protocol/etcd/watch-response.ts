@@ -1,0 +1,75 @@
+// watch-answer.ts: an answer of a watch with its events read in place, as pair.ts reads keys.
+
+import { parseChange } from './change.js'
+import { type Event, Event_EventType, KeyValue } from './gen/kv.js'
+import { WatchResponse } from './gen/rpc.js'
+import type { Change, KeyValueView } from './key-value-view.js'
+import { type FieldSpan, locateField } from './wire.js'
+
+const eventsTag = 0x5a
+
+export interface ParsedWatchResponse {
+  /** Everything but the events. */
+  readonly rest: WatchResponse
+  readonly changes: readonly Change[]
+}
+
+/** Throws RangeError on a damaged message. */
+export function parseWatchResponse(message: Buffer): ParsedWatchResponse {
+  const { rest, events } = splitEvents(message, parseChange)
+  return { rest, changes: events }
+}
+
+function splitEvents<T>(
+  message: Buffer,
+  parseEvent: (message: Buffer, from: number, to: number) => T,
+) {
+  const field: FieldSpan = { tag: 0, from: 0, to: 0 }
+  const otherFields: Buffer[] = []
+  const events: T[] = []
+  for (let offset = 0; offset < message.length; offset = field.to) {
+    locateField(message, offset, message.length, field)
+    if (field.tag === eventsTag) events.push(parseEvent(message, field.from, field.to))
+    else otherFields.push(message.subarray(offset, field.to))
+  }
+  return { rest: WatchResponse.decode(Buffer.concat(otherFields)), events }
+}
+
+/** An event as messages have it, which is read only where somebody looks at it. */
+export class LazyEvent implements Event {
+  readonly #message: Buffer
+  readonly #from: number
+  readonly #to: number
+
+  constructor(message: Buffer, from: number, to: number) {
+    this.#message = message
+    this.#from = from
+    this.#to = to
+  }
+
+  /** Read anew each time: thousands of them would be a load for the garbage collection. */
+  get change(): Change {
+    return parseChange(this.#message, this.#from, this.#to)
+  }
+
+  get type(): Event_EventType {
+    return this.change.isDeletion ? Event_EventType.DELETE : Event_EventType.PUT
+  }
+
+  get kv(): KeyValue {
+    return decodeKeyValue(this.change.pair)
+  }
+
+  get prev_kv(): KeyValue | undefined {
+    return this.change.previous && decodeKeyValue(this.change.previous)
+  }
+}
+
+const decodeKeyValue = ({ bytes, from, to }: KeyValueView): KeyValue =>
+  KeyValue.decode(bytes.subarray(from, to))
+
+/** The answer as a message, with a LateEvent for each event. */
+export function decodeLazyWatchResponse(message: Buffer): WatchResponse {
+  const { rest, events } = splitEvents(message, (...args) => new LazyEvent(...args))
+  return { ...rest, events }
+}

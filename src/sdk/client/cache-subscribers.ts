@@ -1,0 +1,87 @@
+// followers.ts: tells the changes of a copy to those who follow it, each at his own pace. What
+// waits for a slow one is limited by the number of keys: of each there is the newest change alone.
+
+/** A change of the copy. The values are `undefined` where there is no key. */
+export interface CacheChange<T = string> {
+  readonly key: string
+  readonly value: T | undefined
+  readonly previous: T | undefined
+}
+
+type NextResult<T> = IteratorResult<CacheChange<T>, void>
+
+export class CacheSubscribers<T> {
+  readonly #subscribers = new Set<Subscriber<T>>()
+
+  /** Whether a change has to be told at all. */
+  get hasAny(): boolean {
+    return this.#subscribers.size > 0
+  }
+
+  /** From now on, whenever the first change is asked for. */
+  subscribe(
+    signal: AbortSignal | undefined,
+  ): AsyncIterableIterator<CacheChange<T>, void, undefined> {
+    const subscriber = new Subscriber<T>()
+    const unsubscribe = (): void => {
+      this.#subscribers.delete(subscriber)
+      signal?.removeEventListener('abort', unsubscribe)
+      subscriber.close()
+    }
+    this.#subscribers.add(subscriber)
+    signal?.addEventListener('abort', unsubscribe)
+    if (signal?.aborted) unsubscribe()
+    return {
+      next: () => subscriber.next(),
+      async return() {
+        unsubscribe()
+        return { done: true, value: undefined }
+      },
+      [Symbol.asyncIterator]() {
+        return this
+      },
+    }
+  }
+
+  publish(change: CacheChange<T>): void {
+    for (const subscriber of this.#subscribers) subscriber.add(change)
+  }
+
+  close(): void {
+    for (const subscriber of this.#subscribers) subscriber.close()
+    this.#subscribers.clear()
+  }
+}
+
+class Subscriber<T> {
+  readonly #changes = new Map<string, CacheChange<T>>()
+  readonly #pendingReads: ((result: NextResult<T>) => void)[] = []
+  #isClosed = false
+
+  next(): Promise<NextResult<T>> {
+    const [first] = this.#changes.values()
+    if (first !== undefined) {
+      this.#changes.delete(first.key)
+      return Promise.resolve({ done: false, value: first })
+    }
+    if (this.#isClosed) return Promise.resolve({ done: true, value: undefined })
+    return new Promise((resolve) => {
+      this.#pendingReads.push(resolve)
+    })
+  }
+
+  add(change: CacheChange<T>): void {
+    const resolve = this.#pendingReads.shift()
+    if (resolve !== undefined) {
+      resolve({ done: false, value: change })
+      return
+    }
+    const earlier = this.#changes.get(change.key)
+    this.#changes.set(change.key, earlier ? { ...change, previous: earlier.previous } : change)
+  }
+
+  close(): void {
+    this.#isClosed = true
+    for (const resolve of this.#pendingReads.splice(0)) resolve({ done: true, value: undefined })
+  }
+}

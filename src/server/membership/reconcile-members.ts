@@ -1,0 +1,85 @@
+// settled-members.ts: who the members are, where the database says otherwise than the log. A
+// restore by etcd 3.4 leaves the members of the old cluster in the database: 3.4 itself never reads
+// them there, but takes what the newest .snap file and the log after it say. Raft is told by those
+// too, here as in every etcd up to 3.6, so they decide, and the database only adds what it knows.
+// The version of the cluster, too, is missing from a database of etcd 3.4.
+import { ConfChange, type Entry, EntryType } from '../../protocol/etcd/gen/raft.js'
+import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
+import type { MemberRecord } from '../../storage/schema.js'
+import type { SnapFile, SnapMember } from '../../storage/snap-file.js'
+import { clusterVersionPath, decodeV2Request } from '../../storage/v2-request.js'
+import { Membership } from './membership.js'
+
+const emptyBuffer = Buffer.alloc(0)
+
+/** `applied` are the entries behind the .snap file that have had their effect on the database. */
+export function reconcileMembers(
+  membership: Membership,
+  snap: SnapFile | undefined,
+  applied: readonly Entry[],
+): void {
+  membership.agreedVersion ??= findClusterVersion(snap, applied)
+  // Without a .snap file the log tells of every member, and nobody has restored anything.
+  if (snap === undefined || snap.confState.voters.length === 0) return
+  const members = snapshotMembers(membership, snap)
+  const reconciled = new Membership(membership.clusterId, membership)
+  reconciled.restore(members, [])
+  for (const { Type, Data } of applied) {
+    if (Type === EntryType.EntryConfChange)
+      replayConfChange(reconciled, ConfChange.decode(Data ?? emptyBuffer))
+  }
+  const list = reconciled.list().map((member) => membership.member(member.id) ?? member)
+  const ids = new Set(list.map(({ id }) => id))
+  const removed = membership.removedIds().filter((id) => !ids.has(id))
+  membership.restore(list, removed)
+}
+
+/**
+ * The membership as it was at the .snap file, where raft begins to hand out entries again: what was
+ * refused then must be refused again before raft hears of it.
+ */
+export function membershipAtSnapshot(snap: SnapFile | undefined, current: Membership): Membership {
+  const snapshotMembership = new Membership(current.clusterId, current)
+  if (snap !== undefined)
+    snapshotMembership.restore(snapshotMembers(snapshotMembership, snap), snap.tree.removed)
+  return snapshotMembership
+}
+
+function findClusterVersion(
+  snap: SnapFile | undefined,
+  applied: readonly Entry[],
+): string | undefined {
+  const versionEntry = applied.findLast(({ Type, Data }) => {
+    return (
+      Type === EntryType.EntryNormal && Data && decodeV2Request(Data)?.Path === clusterVersionPath
+    )
+  })
+  return versionEntry?.Data ? decodeV2Request(versionEntry.Data)?.Val : snap?.tree.version
+}
+
+/** What was refused when it was applied is refused again: the state is the same. */
+function replayConfChange(reconciled: Membership, change: ConfChange): void {
+  try {
+    reconciled.check(change)
+  } catch (error) {
+    if (error instanceof EtcdError) return
+    throw error
+  }
+  reconciled.apply(change)
+}
+
+function snapshotMembers(membership: Membership, { confState, tree }: SnapFile): MemberRecord[] {
+  const { voters, learners } = confState
+  const treeMembers = new Map(tree.members.map((member) => [member.id, member]))
+  return [...voters, ...learners].map((id) => {
+    const record = membership.member(id) ?? toMemberRecord(treeMembers.get(id))
+    const placeholder = { id, name: '', peerUrls: [], clientUrls: [] }
+    return { ...(record ?? placeholder), isLearner: learners.includes(id) }
+  })
+}
+
+function toMemberRecord(member: SnapMember | undefined): MemberRecord | undefined {
+  if (member === undefined) return undefined
+  const { attributes = { name: '', clientUrls: [] }, ...rest } = member
+  return { ...rest, ...attributes }
+}

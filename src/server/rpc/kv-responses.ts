@@ -1,0 +1,138 @@
+// answer.ts: outcomes of key-value operations as encoded answers.
+import {
+  type EncodedMessage,
+  fieldSize,
+  numberFieldSize,
+  writeField,
+  writeMessageField,
+  writeNumberField,
+} from '../../protocol/etcd/field-writer.js'
+import type { RangeRequest } from '../../protocol/etcd/gen/rpc.js'
+import { writeVarint } from '../../protocol/etcd/varint.js'
+import type { RangeResult } from '../../storage/apply/range.js'
+import type { OpResult, TxnResult } from '../../storage/apply/txn.js'
+import type { StoredRecord } from '../../storage/mvcc/key-index.js'
+import { encodeOperationHeader } from './header.js'
+
+export function encodeRangeResult(
+  header: Uint8Array | undefined,
+  request: Pick<RangeRequest, 'keys_only'>,
+  { items, more, count }: RangeResult,
+): Buffer {
+  return encodeRangeResponse(header, {
+    kvs: request.keys_only ? items.map(keyOnly) : items,
+    more,
+    count,
+  })
+}
+
+/** The answer of one operation; `header` stands in front of it. */
+export function encodeOpResult(header: Uint8Array, result: OpResult): Buffer {
+  switch (result.kind) {
+    case 'range':
+      return encodeRangeResult(header, result.request, result.result)
+    case 'put':
+      return encodePutResponse(header, result.prev)
+    case 'deleteRange':
+      return encodeDeleteRangeResponse(header, result.deleted, result.prevs)
+    case 'txn':
+      return encodeTxnResult(header, result.result)
+  }
+}
+
+/** TxnResponse{1 header, 2 succeeded, 3 responses}. */
+export function encodeTxnResult(header: Uint8Array, { succeeded, responses }: TxnResult): Buffer {
+  const encodedResponses = responses.map((result) => ({
+    tag: opTags[result.kind],
+    bytes: encodeNestedResult(result),
+  }))
+  let size = fieldSize(header.length) + (succeeded ? 2 : 0)
+  for (const { bytes } of encodedResponses) size += fieldSize(fieldSize(bytes.length))
+  const out = Buffer.allocUnsafe(size)
+  let offset = writeNumberField(out, writeField(out, 0, 0x0a, header), 0x10, succeeded ? 1 : 0)
+  for (const { tag, bytes } of encodedResponses) {
+    out[offset] = 0x1a // a ResponseOp, whose only field is the answer
+    offset = writeField(out, writeVarint(out, offset + 1, fieldSize(bytes.length)), tag, bytes)
+  }
+  return out
+}
+
+/** Tags of ResponseOp's oneof: range 1, put 2, delete_range 3, txn 4. */
+const opTags = { range: 0x0a, put: 0x12, deleteRange: 0x1a, txn: 0x22 } as const
+
+function encodeNestedResult(result: OpResult): Buffer {
+  // A nested transaction has an empty header, every other operation one with a revision.
+  const header = result.kind === 'txn' ? Buffer.alloc(0) : encodeOperationHeader(result.revision)
+  return encodeOpResult(header, result)
+}
+
+/** About how large the answer will be: its pairs, which are what makes answers large. */
+export function estimateRangeBytes({ items }: RangeResult): number {
+  let sum = 0
+  for (const { size } of items) sum += size
+  return sum
+}
+
+/** The same of a transaction: its ranges, at any depth. */
+export function estimateTxnBytes({ responses }: TxnResult): number {
+  return responses.reduce((sum, result) => {
+    if (result.kind === 'range') return sum + estimateRangeBytes(result.result)
+    return result.kind === 'txn' ? sum + estimateTxnBytes(result.result) : sum
+  }, 0)
+}
+
+// Answers of the hot calls, put together by hand. The store keeps each pair as encoded
+// mvccpb.KeyValue; an answer is those bytes with a few tags between them, so a range of a thousand
+// keys costs one allocation and a thousand copies, and no message objects. Field numbers are those
+// of proto/rpc.proto; fields stand in ascending order, zeros are left out.
+
+/** A Range answer's content, ready to be encoded. */
+interface RangeResponseFields {
+  /** Encoded KeyValue messages, in answer order. */
+  kvs: readonly EncodedMessage[]
+  more: boolean
+  count: number
+}
+
+/** RangeResponse{1 header, 2 kvs, 3 more, 4 count}; a chunk of a stream may have no header. */
+function encodeRangeResponse(header: Uint8Array | undefined, fields: RangeResponseFields): Buffer {
+  const { kvs, more, count } = fields
+  let size = (header ? fieldSize(header.length) : 0) + (more ? 2 : 0) + numberFieldSize(count)
+  for (const kv of kvs) size += fieldSize(kv.size)
+  const out = Buffer.allocUnsafe(size)
+  let offset = header ? writeField(out, 0, 0x0a, header) : 0
+  for (const kv of kvs) offset = writeMessageField(out, offset, 0x12, kv)
+  offset = writeNumberField(out, offset, 0x18, more ? 1 : 0)
+  writeNumberField(out, offset, 0x20, count)
+  return out
+}
+
+/** PutResponse{1 header, 2 prev_kv}. */
+function encodePutResponse(header: Uint8Array, prev: EncodedMessage | undefined): Buffer {
+  const size = fieldSize(header.length) + (prev ? fieldSize(prev.size) : 0)
+  const out = Buffer.allocUnsafe(size)
+  const offset = writeField(out, 0, 0x0a, header)
+  if (prev) writeMessageField(out, offset, 0x12, prev)
+  return out
+}
+
+/** DeleteRangeResponse{1 header, 2 deleted, 3 prev_kvs}. */
+function encodeDeleteRangeResponse(
+  header: Uint8Array,
+  deleted: number,
+  prevs: readonly EncodedMessage[],
+) {
+  let size = fieldSize(header.length) + numberFieldSize(deleted)
+  for (const prev of prevs) size += fieldSize(prev.size)
+  const out = Buffer.allocUnsafe(size)
+  let offset = writeField(out, 0, 0x0a, header)
+  offset = writeNumberField(out, offset, 0x10, deleted)
+  for (const prev of prevs) offset = writeMessageField(out, offset, 0x1a, prev)
+  return out
+}
+
+/** A pair without its value and, as 3.7 answers keys_only, without its lease. */
+function keyOnly(record: StoredRecord): EncodedMessage {
+  const size = record.headSize
+  return { size, copyTo: (target, offset) => record.copyTo(target, offset, size) }
+}

@@ -1,0 +1,61 @@
+// parts.ts: what the services of one member share.
+
+import type { Clock } from '../../platform/clock.js'
+import type { Log } from '../../platform/log.js'
+import type { Alarms } from '../../storage/apply/alarm.js'
+import type { AuthStore } from '../../storage/auth/store.js'
+import type { Bucket } from '../../storage/bbolt/writer.js'
+import type { Lessor } from '../../storage/lease/lessor.js'
+import type { Store } from '../../storage/mvcc/store.js'
+import type { WatchHub } from '../../storage/mvcc/watch-hub.js'
+import type { ServerConfig } from '../config.js'
+import type { LeaderLeases } from '../leader-leases.js'
+import type { Membership } from '../membership/membership.js'
+import type { Reconfigurer } from '../membership/reconfigure.js'
+import type { MemberStats } from '../metrics/member-stats.js'
+import type { Node } from '../node.js'
+import type { PeerRequestOptions } from '../peer/client.js'
+import type { Proposer, RequestIds } from '../proposer.js'
+import type { DatabaseSize, MemoryBudget, QuotaCheck } from '../quota.js'
+import type { SlowRequests } from '../slow-requests.js'
+import type { NoLeaderMonitor } from '../wait.js'
+import type { Access } from './access.js'
+import type { ResponseHeaders } from './header.js'
+
+export interface ServiceDeps {
+  config: ServerConfig
+  memberId: bigint
+  store: Store
+  /** Who watches the keys. */
+  hub: WatchHub
+  lessor: Lessor
+  auth: AuthStore
+  access: Access
+  alarms: Alarms
+  membership: Membership
+  node: Node
+  proposer: Proposer
+  reconfigurer: Reconfigurer
+  ids: RequestIds
+  headers: ResponseHeaders
+  leases: LeaderLeases
+  /** How other members are asked: with which certificate. */
+  peerRequestOptions: Partial<PeerRequestOptions>
+  /** Gives leadership to another voter. @throws EtcdError notLeader, badLeaderTransferee */
+  transferLeadership(to: bigint): Promise<void>
+  leaderless: NoLeaderMonitor
+  isLearner(): boolean
+  /** Requests wait for it; undefined once there is nothing to wait for. */
+  whenReady(): Promise<void> | undefined
+  size: DatabaseSize
+  memory: MemoryBudget
+  /** What is counted and timed beside the work. */
+  stats: MemberStats
+  slow: SlowRequests
+  clock: Clock
+  log: Log
+  /** Asked before a request of that cost goes into the log. */
+  quotaCheck: QuotaCheck
+  /** The database as it is now, for a snapshot. */
+  capture(): readonly Bucket[]
+}

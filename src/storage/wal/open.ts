@@ -1,0 +1,183 @@
+// writer.ts: makes a log, or opens the one that is there, for appending.
+import path from 'node:path'
+import type { FileHandle, Files } from '../../platform/files.js'
+import type { Entry, HardState } from '../../protocol/etcd/gen/raft.js'
+import { CorruptionError, DataDirError, toDataDirError } from '../errors.js'
+import { LogWriter, type Wal } from './log-writer.js'
+import { readWal, type WalContents } from './reader.js'
+import { RecordWriter, type SnapshotPosition, type WalMetadata } from './record.js'
+import {
+  defaultSegmentBytes,
+  describeSegment,
+  listSegments,
+  tempSegmentName,
+  type WalOptions,
+  zeroTail,
+} from './segment.js'
+
+export type { Wal } from './log-writer.js'
+export type { SnapshotPosition, WalMetadata } from './record.js'
+export type { WalOptions } from './segment.js'
+
+export interface OpenedWal extends Pick<WalContents, 'metadata' | 'hardState' | 'entries'> {
+  wal: Wal
+}
+
+/** What a new log holds from its first moment on. */
+interface InitialRecords {
+  hardState: HardState
+  entries: readonly Entry[]
+}
+
+/** A log that is on disk, under a name that readers pass over. */
+interface PreparedWal {
+  /** Gives the log its name, lastingly. */
+  publish(): Promise<Wal>
+  /** Leaves it as it is; the next log takes its place. */
+  abandon(): Promise<void>
+}
+
+/** Makes a new log in `dir`, which holds none; it appears there complete or not at all. */
+export async function createWal(
+  dir: string,
+  metadata: WalMetadata,
+  options: WalOptions & { first?: InitialRecords },
+): Promise<Wal> {
+  const preparedWal = await prepareWal(dir, metadata, options)
+  return preparedWal.publish()
+}
+
+/**
+ * The first half of createWal(). `dir` may be there before and hold other files: the top of a disk
+ * has `lost+found`, and neither a mount point nor a link can be replaced by a directory made beside
+ * it. So the first segment is made inside, as etcd makes its next ones.
+ */
+export async function prepareWal(
+  dir: string,
+  metadata: WalMetadata,
+  { first, ...options }: WalOptions & { first?: InitialRecords },
+): Promise<PreparedWal> {
+  const { files } = options
+  const dirExists = await files.exists(dir)
+  if (dirExists && (await listSegments(dir, options)).length > 0) {
+    throw new DataDirError(`wal-dir "${dir}" exists`)
+  }
+  if (!dirExists) {
+    await files.makeDir(dir).catch((error: unknown) => {
+      throw toDataDirError('create', dir, error)
+    })
+  }
+  const tempFile = `${dir}/${tempSegmentName}`
+  await files.remove(tempFile)
+  const handle = await files.open(tempFile, 'create')
+  const frames = new RecordWriter(0)
+  try {
+    frames.addChecksum()
+    frames.addMetadata(metadata)
+    frames.addSnapshot({ index: 0, term: 0 })
+    for (const entry of first?.entries ?? []) frames.addEntry(entry)
+    if (first !== undefined) frames.addState(first.hardState)
+    await handle.truncate(options.segmentBytes ?? defaultSegmentBytes)
+    await handle.write([frames.bytes], 0)
+    const dirs = dirExists ? [dir] : [dir, path.dirname(dir)]
+    await Promise.all([handle.sync(), ...dirs.map((directory) => files.syncDir(directory))])
+  } catch (error) {
+    await handle.close()
+    throw error
+  }
+  const end = { offset: frames.length, crc: frames.crc }
+  const lastIndex = first?.entries.at(-1)?.Index ?? 0
+  const writerState = { end, lastIndex, ...(first && { state: first.hardState }) }
+  return {
+    async publish() {
+      const segment = describeSegment(0, 0)
+      try {
+        await files.rename(tempFile, `${dir}/${segment.name}`)
+        await files.syncDir(dir)
+      } catch (error) {
+        await handle.close()
+        throw error
+      }
+      return new LogWriter({ dir, options, metadata, segments: [segment], handle, ...writerState })
+    },
+    abandon: () => handle.close(),
+  }
+}
+
+/**
+ * Reads the log after `from`, whose snapshot record must be in it, and opens it for appending.
+ * A torn tail is cut off, once; anything else that does not check is a CorruptionError.
+ */
+export async function openWal(
+  dir: string,
+  from: SnapshotPosition,
+  options: WalOptions,
+): Promise<OpenedWal> {
+  const content = await readAndRepair(dir, from, options)
+  const { metadata, hardState, entries, segments, last, lastIndex, end } = content
+  const handle = await options.files.open(`${dir}/${last.name}`, 'write')
+  try {
+    // What stands behind a clean end was never synced. Written over in part, it would look like
+    // a damaged record.
+    await zeroTail(handle, end.offset, options.segmentBytes ?? defaultSegmentBytes)
+  } catch (error) {
+    await handle.close()
+    throw error
+  }
+  const deps = { dir, options, metadata, segments, handle, end, lastIndex, state: hardState }
+  return { wal: new LogWriter(deps), metadata, hardState, entries }
+}
+
+async function readAndRepair(dir: string, from: SnapshotPosition, options: WalOptions) {
+  const content = await readWal(dir, from, options)
+  const { end, last } = content
+  if (end.torn === undefined) return content
+  const file = `${dir}/${last.name}`
+  options.log.warn('repairing WAL: the last write was cut short', {
+    file,
+    offset: end.offset,
+    found: end.torn,
+  })
+  await repairSegment({ dir, name: last.name }, end.offset, options.files)
+  const repaired = await readWal(dir, from, options)
+  if (repaired.end.torn === undefined) return repaired
+  throw new CorruptionError('wal', {
+    file,
+    offset: repaired.end.offset,
+    expected: 'a clean end after the repair',
+    found: repaired.end.torn,
+  })
+}
+
+const copyChunkBytes = 1024 * 1024
+
+/**
+ * Ends a torn segment at `offset`, lastingly. The file as it was found is kept beside it as
+ * NAME.broken, because what is cut off may be of use to a person.
+ */
+async function repairSegment(
+  { dir, name }: { dir: string; name: string },
+  offset: number,
+  files: Files,
+): Promise<void> {
+  await using handle = await files.open(`${dir}/${name}`, 'write')
+  await copySparse(handle, `${dir}/${name}.broken`, files)
+  await files.syncDir(dir)
+  await handle.truncate(offset)
+  await handle.sync()
+}
+
+/** Copies without writing stretches of zeros: most of a segment was never written. */
+async function copySparse(source: FileHandle, targetFile: string, files: Files): Promise<void> {
+  await files.remove(targetFile)
+  await using copy = await files.open(targetFile, 'create')
+  const size = await source.size()
+  await copy.truncate(size)
+  const zeros = Buffer.alloc(copyChunkBytes)
+  const buffer = Buffer.alloc(copyChunkBytes)
+  for (let offset = 0; offset < size; offset += copyChunkBytes) {
+    const chunk = buffer.subarray(0, await source.read(buffer, offset))
+    if (!chunk.equals(zeros.subarray(0, chunk.length))) await copy.write([chunk], offset)
+  }
+  await copy.sync()
+}

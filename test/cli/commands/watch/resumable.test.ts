@@ -1,0 +1,231 @@
+// watch that remembers: what was there first, where an earlier run ended, and how it ends by
+// itself.
+import { mkdtemp, readFile, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import path from 'node:path'
+import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
+import { Etcd } from '../../../../src/sdk/client/client.js'
+import { type Embedded, startEmbedded } from '../../../support/embedded.js'
+import { liveTsctl } from '../../framework/live-tsctl.js'
+import { run } from '../../framework/run.js'
+
+let server: Embedded
+let etcd: Etcd
+let dir = ''
+beforeAll(async () => {
+  server = await startEmbedded({ storage: 'memory' })
+  etcd = new Etcd(server.endpoint)
+  dir = await mkdtemp(path.join(tmpdir(), 'watch-'))
+})
+afterAll(async () => {
+  await etcd.close()
+  await server[Symbol.asyncDispose]()
+  await rm(dir, { recursive: true, force: true })
+})
+
+const tsctl = liveTsctl(() => server)
+
+/** Writes one thing after the other until the command ends: a watch begins when it begins. */
+async function whileRunning<T>(
+  running: Promise<T>,
+  write: (value: string) => Promise<unknown>,
+): Promise<T> {
+  let isRunning = true
+  const ended = running.finally(() => {
+    isRunning = false
+  })
+  for (let i = 0; isRunning; i++) await write(String(i))
+  return await ended
+}
+
+interface Row {
+  event: string
+  key: string
+  value?: string
+  modRevision: number
+}
+
+const rows = (answer: string): Row[] => {
+  expect(answer).toMatch(/^0 /)
+  return answer
+    .slice('0 | '.length)
+    .split('\n')
+    .map((line) => JSON.parse(line))
+}
+
+/** Nobody else writes, so that a revision that is not there was missed. */
+function expectWithoutGap(revisions: readonly number[]): void {
+  const [first = 0] = revisions
+  expect(revisions).toEqual(revisions.map((_, at) => first + at))
+}
+
+test('--initial begins with what is there, and misses nothing after it', async () => {
+  await etcd.put('a/1', 'x')
+  await etcd.put('a/2', 'x')
+  const watching = tsctl('watch', 'a/', '--prefix', '--initial', '--count', '20', '-w', 'jsonl')
+  const seen = rows(await whileRunning(watching, (value) => etcd.put('a/1', value)))
+  expect(seen.slice(0, 2).map(({ key }) => key)).toEqual(['a/1', 'a/2'])
+  // Of the first two, a/1 was changed last.
+  expectWithoutGap(seen.filter(({ key }) => key === 'a/1').map(({ modRevision }) => modRevision))
+})
+
+test('--state goes on behind the last change that was handled', async () => {
+  const state = path.join(dir, 'state')
+  const words = ['watch', 's', '--state', state, '--initial', '--count', '20', '-w', 'jsonl']
+  await etcd.put('s', 'before')
+  const seen: Row[] = []
+  for (let run = 0; run < 3; run++) {
+    const watching = tsctl(...words)
+    seen.push(...rows(await whileRunning(watching, (value) => etcd.put('s', value))))
+  }
+  expectWithoutGap(seen.map(({ modRevision }) => modRevision))
+})
+
+test('--only and --timeout', async () => {
+  const watching = tsctl('watch', 'o', '--only', 'delete', '--count', '1')
+  const seen = whileRunning(watching, async (value) => {
+    await etcd.put('o', value)
+    await etcd.delete('o')
+  })
+  expect(await seen).toMatch(/^0 \| DELETE\no/)
+  const late = tsctl('watch', 'never', '--count', '2', '--timeout', '1s')
+  const uncounted = tsctl('watch', 'never', '--timeout', '1s')
+  expect(await late).toBe('7 | Error: only 0 of 2 changes arrived')
+  expect(await uncounted).toBe('0')
+})
+
+test.each([['--count', '1'], ['--timeout', '60s'], []])(
+  'a watch that the server cancels has not done its work: %s %s',
+  async (...ending) => {
+    for (const value of ['1', '2', '3']) await etcd.put('gone', value)
+    const { header } = JSON.parse((await tsctl('get', 'gone', '-w', 'json')).slice('0 | '.length))
+    await tsctl('compaction', String(header.revision))
+    expect(await tsctl('watch', 'gone', '--rev', '1', ...ending)).toBe(
+      '5 | Error: watch is canceled by the server',
+    )
+  },
+)
+
+test('--initial loses nothing between the list and the watch', async () => {
+  const key = (i: number): string => `i/${(i * 7) % 40}`
+  for (let i = 0; i < 40; i++) await etcd.put(key(i), 'before')
+  const words = ['watch', 'i/', '--prefix', '--initial', '--count', '160', '-w', 'jsonl']
+  const store = new Map<string, string>()
+  const watching = tsctl(...words)
+  const seen = rows(
+    await whileRunning(watching, (value) =>
+      Number(value) % 3 === 0
+        ? etcd.delete(key(Number(value)))
+        : etcd.put(key(Number(value)), value),
+    ),
+  )
+  for (const { event, key: one, value = '' } of seen) {
+    if (event.toLowerCase() === 'delete') store.delete(one)
+    else store.set(one, value)
+  }
+  const revision = seen.at(-1)?.modRevision ?? 0
+  const now = await tsctl('get', 'i/', '--prefix', '--rev', String(revision), '-w', 'jsonl')
+  expect(Object.fromEntries(store)).toEqual(
+    Object.fromEntries(rows(now).map(({ key: one, value }) => [one, value])),
+  )
+})
+
+describe('--initial with --count and --state', () => {
+  const keys = ['l/a', 'l/b', 'l/c', 'l/d', 'l/e']
+  const watch = async (state: string, more: readonly string[] = []): Promise<string[]> => {
+    const words = ['watch', 'l/', '--prefix', '--initial', '--state', state, '-w', 'jsonl', ...more]
+    // What a compaction took is told on standard error.
+    const answer = (await tsctl(...words)).replace(/ \| .* compacted: .*$/, '')
+    return rows(answer).map(({ key, value }) => `${key}=${value}`)
+  }
+  const two = ['--count', '2']
+  const compact = async (): Promise<void> => {
+    const { header } = JSON.parse((await tsctl('get', 'l/a', '-w', 'json')).slice('0 | '.length))
+    expect(await tsctl('compaction', String(header.revision))).toMatch(/^0 /)
+  }
+  beforeEach(async () => {
+    await etcd.deletePrefix('l/')
+    for (const key of keys) await etcd.put(key, '1')
+  })
+
+  test('goes on within the list where it was ended', async () => {
+    const state = path.join(dir, 'within')
+    expect(await watch(state, two)).toEqual(['l/a=1', 'l/b=1'])
+    await etcd.put('l/a', '2')
+    await etcd.put('l/d', '2')
+    // The list is still that of its revision, and what happened since comes behind it.
+    expect(await watch(state, two)).toEqual(['l/c=1', 'l/d=1'])
+    expect(await watch(state, two)).toEqual(['l/e=1', 'l/a=2'])
+    expect(await watch(state, ['--count', '1'])).toEqual(['l/d=2'])
+  })
+
+  test('begins the list anew when its revision was compacted', async () => {
+    const state = path.join(dir, 'compacted')
+    await watch(state, two)
+    await etcd.put('l/c', '2')
+    await compact()
+    expect(await watch(state, ['--count', '5'])).toEqual(
+      keys.map((key) => `${key}=${key === 'l/c' ? 2 : 1}`),
+    )
+  })
+
+  test('goes on within the list of what was changed before a compaction', async () => {
+    const state = path.join(dir, 'caught-up')
+    await watch(state, ['--count', '5'])
+    for (const key of keys) if (key !== 'l/b') await etcd.put(key, '2')
+    await etcd.put('other', '')
+    await compact()
+    expect(await watch(state, two)).toEqual(['l/a=2', 'l/c=2'])
+    expect(await watch(state, two)).toEqual(['l/d=2', 'l/e=2'])
+  })
+
+  test('ends with the only key of a list', async () => {
+    const state = path.join(dir, 'single')
+    const words = ['watch', 'l/a', '--initial', '--state', state, '--count', '1', '-w', 'jsonl']
+    expect(rows(await tsctl(...words))).toMatchObject([{ value: '1' }])
+    await etcd.put('l/a', '2')
+    expect(rows(await tsctl(...words))).toMatchObject([{ value: '2' }])
+  })
+})
+
+test('--count may end a run between keys of one transaction', async () => {
+  const state = path.join(dir, 'between')
+  const all = ['t/a', 't/b', 't/c', 't/d', 't/e']
+  await tsctl('watch', 't/', '--prefix', '--state', state, '--timeout', '1s')
+  await tsctl('txn', ...all.flatMap((key) => ['--then', `put ${key} 1`]))
+  await etcd.put('t/f', '1')
+  const words = ['watch', 't/', '--prefix', '--state', state, '--count', '2', '-w', 'jsonl']
+  const seen = [
+    rows(await tsctl(...words)),
+    rows(await tsctl(...words)),
+    rows(await tsctl(...words)),
+  ]
+  expect(seen.flat().map(({ key }) => key)).toEqual([...all, 't/f'])
+})
+
+describe('the command of a watch reads', () => {
+  const command = ['--count', '2', '--', 'sh', '-c', 'cat >> "$FILE"']
+  test.each([
+    ['the event as a line of JSON with -w jsonl', ['-w', 'jsonl'], ['1', '2\n']],
+    ['nothing in other formats, as ever', [], []],
+  ])('%s', async (what, format, expected) => {
+    const file = path.join(dir, what)
+    await etcd.deletePrefix('e/')
+    await etcd.put('e/1', '1')
+    const [first] = rows(await tsctl('get', 'e/1', '-w', 'jsonl'))
+    await etcd.put('e/2', '2\n')
+    const words = [
+      ...format,
+      'watch',
+      'e/',
+      '--prefix',
+      '--rev',
+      String(first?.modRevision),
+      ...command,
+    ]
+    const env = { ETCDCTL_ENDPOINTS: server.endpoint, FILE: file, PATH: process.env.PATH ?? '' }
+    expect((await run(words, { env, connection: 'real' })).code).toBe(0)
+    const lines = (await readFile(file, 'utf8')).split('\n').filter((line) => line !== '')
+    expect(lines.map((line) => JSON.parse(line).value)).toEqual(expected)
+  })
+})

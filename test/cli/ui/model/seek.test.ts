@@ -1,0 +1,65 @@
+// Rows by their number, in levels that nobody reads from the beginning.
+import { expect, test } from 'vitest'
+import { seekToOffset } from '../../../../src/cli/ui/model/seek.js'
+import { type KeyRange, openEnd, prefixRange } from '../../../../src/connection/key-range.js'
+import type { Source } from '../../../../src/data/keyspace/source.js'
+import type { KeyValueView } from '../../../../src/protocol/etcd/key-value-view.js'
+
+/** Sorted keys, and how many were read of them. */
+function sourceOf(keys: readonly Buffer[]) {
+  const asked = { counts: 0, read: 0 }
+  /** Where a key stands, or would stand. */
+  const indexOf = (key: Buffer): number => {
+    let [from, to] = [0, keys.length]
+    while (from < to) {
+      const middle = (from + to) >> 1
+      if (Buffer.compare(keys[middle] ?? key, key) < 0) from = middle + 1
+      else to = middle
+    }
+    return from
+  }
+  const within = ({ key, range_end: end }: KeyRange): readonly Buffer[] =>
+    keys.slice(indexOf(key), end.equals(openEnd) ? keys.length : indexOf(end))
+  const source: Pick<Source, 'pairs' | 'counts'> = {
+    async *pairs(range) {
+      asked.read++
+      yield within(range)
+        .slice(0, 1)
+        .map((key) => ({ key }) as KeyValueView)
+    },
+    async counts(ranges) {
+      asked.counts++
+      return ranges.map((range) => within(range).length)
+    },
+  }
+  return { source, asked, within }
+}
+
+const digits = Array.from({ length: 5000 }, (_, at) => `/a/${String(at).padStart(7, '0')}`)
+const long = digits.map((key) => `/a/${'long/'.repeat(40)}${key}`)
+const nested = digits.map((_, at) => `/a/${'x'.repeat(at % 200)}${'/y'.repeat(at % 7)}/${at}`)
+const raw = Array.from({ length: 5000 }, (_, at) => {
+  return Buffer.concat([Buffer.from('/a/'), Buffer.of(0xff, at % 256, 0xff, at >> 8)])
+})
+
+test.each([
+  ['numbers', digits.map((key) => Buffer.from(key)), 500],
+  ['a long common beginning', long.map((key) => Buffer.from(key)), 500],
+  ['keys that begin with others', nested.map((key) => Buffer.from(key)), 5000],
+  ['bytes that are no text', raw, 500],
+])('%s', async (_what, unsorted, readMax) => {
+  const keys = unsorted.sort(Buffer.compare)
+  for (const prefix of ['/a/', '']) {
+    for (const skip of [1, 499, 501, 1234, 2500, 4999, 5000, 6000]) {
+      const { source, asked, within } = sourceOf(keys)
+      const all = prefixRange(Buffer.from(prefix))
+      const place = await seekToOffset(source, { range: all, skip })
+      const found = within(place.range)
+      expect(place.skip).toBeGreaterThan(0)
+      if (skip <= keys.length) expect(place.skip).toBeLessThanOrEqual(readMax)
+      expect(found[place.skip - 1]).toEqual(keys[skip - 1])
+      expect(found.at(-1) ?? keys.at(-1)).toEqual(keys.at(-1))
+      expect(asked.counts).toBeLessThan(50)
+    }
+  }
+})

@@ -1,0 +1,101 @@
+// When revisions were, as far as somebody has listened, and what a ruler makes of it.
+import { describe, expect, test } from 'vitest'
+import {
+  addObservation,
+  downsample,
+  type RevisionObservation,
+  revisionTime,
+} from '../../../../src/cli/ui/model/revision-times.js'
+import {
+  formatRevisionTime,
+  momentShortcuts,
+  nextChange,
+  positionOf,
+  revisionAt,
+  type TimelineScale,
+  timelineLabels,
+} from '../../../../src/cli/ui/model/timeline-scale.js'
+
+const noon = new Date(2026, 11, 24, 12).getTime()
+const minute = 60_000
+
+/** Seen at these minutes after noon. */
+function readingsOf(
+  ...seen: readonly [revision: number, minutes: number][]
+): RevisionObservation[] {
+  const readings: RevisionObservation[] = []
+  for (const [revision, minutes] of seen)
+    addObservation(readings, revision, noon + minutes * minute)
+  return readings
+}
+
+describe('the time of a revision', () => {
+  const readings = readingsOf([100, 0], [100, 10], [101, 10], [105, 70])
+  test.each([
+    [100, undefined],
+    [101, '12:10'],
+    // Nobody listened for an hour, in which all of these came.
+    [103, 'by 13:10'],
+    [105, 'by 13:10'],
+    [106, undefined],
+  ])('%i: %s', (revision, text) => {
+    const time = revisionTime(readings, revision)
+    expect(time && formatRevisionTime(time, noon)).toBe(text)
+  })
+
+  test('a clock that was set back is not believed', () => {
+    const same = readingsOf([100, 0], [101, 10], [102, 5], [103, 11])
+    expect(same.map(({ revision }) => revision)).toEqual([100, 101, 103])
+  })
+
+  test('readings that are thinned out claim less, and nothing wrong', () => {
+    const all = readingsOf(...Array.from({ length: 500 }, (_, at) => [at, at] as [number, number]))
+    const few = downsample(all, 50)
+    expect(few.length).toBeLessThanOrEqual(51)
+    for (let revision = 1; revision < 500; revision++) {
+      const time = revisionTime(few, revision)
+      const exact = noon + revision * minute
+      expect(time && time.from <= exact && exact <= time.to).toBe(true)
+    }
+  })
+})
+
+describe('a ruler', () => {
+  const scale: TimelineScale = { oldest: 1000, newest: 2000, offset: 40, length: 1000 }
+
+  test('leads to the change that somebody points at nearly', () => {
+    expect(positionOf(scale, 1500)).toBe(540)
+    expect(revisionAt(scale, 541, [1503, 1700])).toBe(1503)
+    expect(revisionAt(scale, 541, [1520])).toBe(1501)
+    expect([revisionAt(scale, -5, []), revisionAt(scale, 5000, [])]).toEqual([1000, 2000])
+  })
+
+  test('steps from change to change, and to its ends', () => {
+    const step = (at: number, step: 1 | -1) =>
+      nextChange(scale, { at, step, changes: [1700, 1200] })
+    expect([step(2000, -1), step(1700, -1), step(1200, -1)]).toEqual([1700, 1200, 1000])
+    expect([step(1000, 1), step(1200, 1), step(1700, 1)]).toEqual([1200, 1700, 2000])
+  })
+
+  test('has times where they are known, and revisions elsewhere', () => {
+    const readings = readingsOf([1500, -13 * 60], [1700, 0], [1705, 61], [1900, 130])
+    const labels = timelineLabels(scale, { observations: readings, now: noon, width: 80 })
+    expect(labels.map(({ text }) => text)).toEqual([
+      ...['1,000', '1,200', '1,400', '23 Dec 23:00', '12:00', '14:10'],
+    ])
+  })
+
+  test('offers moments that people ask for, else revisions', () => {
+    const line = { oldest: 1000, newest: 2000 }
+    const readings = readingsOf([1500, -13 * 60], [1700, 0])
+    const named = momentShortcuts({ ...line, observations: readings }, noon + 30 * minute)
+    expect(named.map(({ name, revision }) => `${name} ${revision}`)).toEqual([
+      '20 minutes ago 1700',
+      'An hour ago 1500',
+      'Midnight 1500',
+      'The oldest that is left 1000',
+    ])
+    const [first] = momentShortcuts({ ...line, observations: [] }, noon)
+    expect(first).toMatchObject({ name: '10 revisions ago', revision: 1990 })
+  })
+})

@@ -1,0 +1,36 @@
+// A write that is sent again: of two copies one counts, and one that a server finds late does no
+// harm.
+import { expect, test } from 'vitest'
+import type { KvClient } from '../../src/connection/codecs.js'
+import { compareAndSwap } from '../../src/connection/compare-and-swap.js'
+import { startEmbedded } from '../support/embedded.js'
+import { connected } from './connecting.js'
+
+const key = Buffer.from('state')
+const made = (value: string) => ({ value: Buffer.from(value), lease: '0' })
+
+test('the second copy finds the first, and a late one overwrites nothing', async () => {
+  await using server = await startEmbedded({ storage: 'memory' })
+  await using connection = await connected([server.endpoint])
+  const { kv } = connection
+  await kv.put({ key, value: Buffer.from('old') })
+  const sent: Parameters<KvClient['txn']>[0][] = []
+  /** The first answer is lost; the copy that is answered comes after it. */
+  const txn: KvClient['txn'] = async (request, options) => {
+    sent.push(request)
+    if (sent.length === 1) await kv.txn(request, options)
+    return kv.txn(request, options)
+  }
+  const lossy = { kv: { ...kv, range: kv.range.bind(kv), txn } }
+  const write = { key, computeValue: () => made('new'), isRepeatable: true }
+  const { isWritten, previous } = await compareAndSwap(lossy, write, {})
+  expect([isWritten, previous?.value.toString(), sent.length]).toEqual([true, 'old', 1])
+  expect((await kv.range({ key })).kvs[0]).toMatchObject({
+    value: Buffer.from('new'),
+    version: '2',
+  })
+
+  await kv.put({ key, value: Buffer.from('newer') })
+  for (const late of sent) expect((await kv.txn(late)).succeeded).toBe(false)
+  expect((await kv.range({ key })).kvs[0]?.value.toString()).toBe('newer')
+})
