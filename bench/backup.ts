@@ -1,5 +1,6 @@
-// backup.ts: what a follower costs and how far it is behind under full write load, beside the same
-// load without one; and how fast a moment is there above a million keys and a million changes.
+// This benchmark measures the cost and the lag of the backup agent (`backup follow`) under full
+// write load, compared with the same load without it. It also measures how fast a point in time can
+// be read from a backup with a million keys and a million changes.
 import { once } from 'node:events'
 import { mkdir, stat } from 'node:fs/promises'
 import path from 'node:path'
@@ -51,7 +52,7 @@ async function measureBackupAgent({ dir, print }: BenchContext, kind: typeof etc
   const env = clientEnv(server.port)
   const agent = startProgram(tsctl, ['backup', 'follow', folder], { env, stdout: 'ignore' })
   const pid = agent.pid ?? 0
-  // Whatever a start takes is over by then.
+  // Run one load first, so that the agent's startup cost is not measured.
   await runLoadGenerator(server, 'put')
   const cpuSecondsBefore = cpuSeconds(pid)
   const withAgent = await runLoadRounds()
@@ -77,7 +78,7 @@ async function measureBackupAgent({ dir, print }: BenchContext, kind: typeof etc
   print(`${server.name}: the follower was ${lagText}, and took ${cost}`)
 }
 
-/** Resolves when there is a snapshot with its index. */
+/** Starts `backup follow` and resolves once it has written a snapshot and its index. */
 export async function startBackupAgent(port: number, folder: string): Promise<AsyncDisposable> {
   const args = ['backup', 'follow', folder]
   const agent = startProgram(tsctl, args, { env: clientEnv(port), stdout: 'ignore' })
@@ -99,7 +100,10 @@ export async function startBackupAgent(port: number, folder: string): Promise<As
   }
 }
 
-/** For each question where the cluster is: how long until all up to there was written. */
+/**
+ * Returns the lag for each sample of the cluster's revision: the time until the backup had written
+ * all changes up to that revision.
+ */
 async function measureLagsMs(store: Store): Promise<number[]> {
   const lags: number[] = [0]
   let pendingSamples: RevisionSample[] = []
@@ -127,7 +131,10 @@ async function measureLagsMs(store: Store): Promise<number[]> {
 const million = 1_000_000
 const batchSize = 1000
 
-/** A million keys, and as many changes since, with their indexes. Gives a moment near the end. */
+/**
+ * Writes a backup with a snapshot of a million keys, a million later changes, and their indexes.
+ * Returns a `FOLDER@TIME` argument for a time near the end.
+ */
 export async function writeLargeBackup(folder: string): Promise<string> {
   await mkdir(folder)
   const store = folderStore(folder, files)
@@ -186,7 +193,7 @@ async function measureLargeBackupReads({ dir, print }: BenchContext): Promise<vo
   }
 }
 
-/** Each key twice, with a value of 200 bytes. */
+/** Returns the change at `index`. Each key is written twice, with a 200-byte value. */
 function changeOf(index: number): Change {
   const revision = index + 2
   const name = `/registry/pods/${index % 50}/pod-${index % million}`

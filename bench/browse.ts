@@ -1,6 +1,6 @@
-// browse.ts: what it takes to look around in a store of a million keys: `find` and `du` beside a
-// `get` that reads as much, `ls` beside one that finds nothing, and the history of a key that
-// changed half a million times beside one of ten changes, on the bundled server and on etcd.
+// This benchmark measures browsing a store of a million keys, on the bundled server and on etcd. It
+// compares `find` and `du` with a `get` that reads the same data, `ls` with an `ls` that finds
+// nothing, and the history of a key with 500,000 changes with that of a key with ten.
 import { once } from 'node:events'
 import { rmSync } from 'node:fs'
 import path from 'node:path'
@@ -21,7 +21,9 @@ import { bundledServer, etcd, type MeasuredServer, startServer } from './servers
 
 const rounds = 3
 
-/** etcd goes on for a while with what a watch has asked for that is there no more. */
+/**
+ * The pause between runs. etcd keeps working on a watch for a while after its client has exited.
+ */
 const settleMs = 2000
 
 export async function benchBrowse({ dir, hasEtcd, print }: BenchContext): Promise<void> {
@@ -50,7 +52,7 @@ export async function benchBrowse({ dir, hasEtcd, print }: BenchContext): Promis
 const getAllKeysArgs = ['get', '--prefix', '/reg/', '--keys-only']
 const getAllValuesArgs = ['get', '--prefix', '/reg/']
 
-/** Commands, what each is compared with, and how many times the work of that it may take. */
+/** Each command, its baseline command, and the maximum allowed ratio of their times. */
 const cases: readonly [words: readonly string[], than: readonly string[], atMost?: number][] = [
   [['find', '/reg', '--name', 'zzz'], getAllKeysArgs, 1.2],
   [['find', '/reg', '--regex', 'zzz'], getAllKeysArgs, 1.2],
@@ -91,7 +93,10 @@ async function measureListings({ port }: MeasuredServer): Promise<Comparison[]> 
   return lines
 }
 
-/** To the first line, for a key with very many changes and for one with ten. */
+/**
+ * Measures the time to the first line of `history`, for a key with very many changes and for one
+ * with ten.
+ */
 async function measureHistory({ port, name }: MeasuredServer): Promise<Comparison> {
   const manyChangesMs: number[] = []
   const fewChangesMs: number[] = []

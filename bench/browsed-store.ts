@@ -1,9 +1,9 @@
-// browsed-store.ts: the store that browsing is measured on. It is written as a snapshot file, as
-// 1,500,000 transactions would take minutes:
+// This module defines the data set of the browsing benchmark. It is written as a snapshot file,
+// because 1,500,000 transactions would take minutes:
 //
-//     /reg/name00/0000000 … /reg/name49/0999999    a million keys below 50 names
-//     /often                                       500,000 changes of one key
-//     /seldom                                      ten changes, from the first to the last of those
+//     /reg/name00/0000000 … /reg/name49/0999999    a million keys in 50 directories
+//     /often                                       500,000 changes to one key
+//     /seldom                                      ten changes, spread evenly among those
 import { encodeKeyValue, type Records } from '../scripts/big-snapshot.js'
 import { encodeRevision } from '../src/storage/schema.js'
 
@@ -39,7 +39,10 @@ function listingKeyAt(index: number): KeyVersion {
   return { key, version: 1, createRevision: firstRevision + index }
 }
 
-/** The first change in each tenth is one of `/seldom`. */
+/**
+ * Returns the change at `index`. The first change in each tenth goes to `/seldom`, and the rest go
+ * to `/often`.
+ */
 function changeAt(index: number): KeyVersion {
   const changesPerTenth = changeCount / seldomCount
   const seldomVersion = Math.floor(index / changesPerTenth) + 1

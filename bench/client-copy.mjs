@@ -1,5 +1,6 @@
-// client-copy.mjs: a live copy in a process of its own: what memory it takes beside its data, and
-// how long it takes to read a key of it, beside a Map of the same texts. Prints one JSON line.
+// This script measures the client's key cache in a separate process: its memory use relative to the
+// size of the data, and its read time relative to a `Map` of the same strings. It prints one line
+// of JSON.
 //
 //     node --expose-gc client-copy.mjs ENDPOINT PREFIX
 import { performance } from 'node:perf_hooks'
@@ -9,14 +10,17 @@ const [, , endpoint, prefix] = process.argv
 const readCount = 200_000
 
 function memory() {
-  // What the first round gives free may hold more.
+  // Collect twice, because objects freed by the first pass may have kept others alive.
   globalThis.gc()
   globalThis.gc()
   const { heapUsed, external, rss } = process.memoryUsage()
   return { used: heapUsed + external, rss }
 }
 
-/** In an order that no processor foresees; the best of three rounds. */
+/**
+ * Returns the nanoseconds per read, as the best of three rounds. The keys are read in an order that
+ * the CPU cannot predict.
+ */
 function nanosecondsOf(read, keys) {
   const times = [1, 2, 3].map(() => {
     const started = performance.now()

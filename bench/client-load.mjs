@@ -1,9 +1,10 @@
-// client-load.mjs: one client for programs at work, in a process of its own: how long it takes to
-// import, what memory it needs, and how much it does in a second. Prints one JSON line.
+// This script measures one client library in a separate process: its import time, memory use and
+// throughput. It prints one line of JSON.
 //
 //     client-load.mjs tsctl|etcd3 ENDPOINT PREFIX COUNT
 //
-// COUNT keys with the prefix are there, each put once: their events are what a watch gets.
+// The server must have COUNT keys under PREFIX, each written once. The watch measurement replays
+// their events.
 import { performance } from 'node:perf_hooks'
 
 const [, , name, endpoint, prefix, count] = process.argv
@@ -11,7 +12,7 @@ const seconds = 1
 const inFlight = 128
 const value = 'v'.repeat(100)
 
-/** What is asked of either client, in its own words. */
+/** Adapters that give both client libraries the same interface. */
 const clients = {
   async tsctl() {
     const { Etcd } = await import('../dist/client.js')
@@ -49,7 +50,7 @@ const clients = {
   },
 }
 
-/** Calls a second, with so many under way at any time. */
+/** Returns the calls per second with a fixed number of calls in flight. */
 async function rate(call, atOnce) {
   const started = performance.now()
   const ended = started + seconds * 1000
@@ -71,7 +72,7 @@ const firstMs = performance.now() - started
 
 const result = { firstMs }
 for (const kind of ['put', 'get']) {
-  await rate(client[kind], inFlight) // warms up
+  await rate(client[kind], inFlight) // warm-up
   result[`${kind}One`] = await rate(client[kind], 1)
   result[`${kind}Many`] = await rate(client[kind], inFlight)
 }

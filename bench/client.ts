@@ -1,6 +1,6 @@
-// client.ts: the client for programs beside the package etcd3. Each works in a process of its own,
-// by turns, on one bundled server that keeps its data in memory: what is compared is the clients,
-// and the disk would hold up both.
+// This benchmark compares the tsctl client library with the etcd3 package. They take turns, each in
+// its own process, against one bundled server. The server keeps its data in memory, so that the
+// disk does not limit both clients.
 import { execFile } from 'node:child_process'
 import path from 'node:path'
 import { promisify } from 'node:util'
@@ -13,7 +13,7 @@ import { startServer } from './servers.js'
 const rounds = 3
 const events = { prefix: 'events/', count: 100_000, valueBytes: 100 }
 
-/** Of which a live copy is made. */
+/** The data sets that are loaded into the client's cache. */
 const cacheDatasets = [
   { prefix: 'copied/20/', count: 100_000, valueBytes: 20 },
   { prefix: 'copied/100/', count: 100_000, valueBytes: 100 },
@@ -32,7 +32,7 @@ const inMemoryServer = {
   ],
 }
 
-/** Of one run of client-load.mjs. */
+/** The output of one run of client-load.mjs. */
 interface ClientMetrics {
   firstMs: number
   megabytes: number
@@ -43,7 +43,7 @@ interface ClientMetrics {
   events: number
 }
 
-/** Of one run of client-copy.mjs. */
+/** The output of one run of client-copy.mjs. */
 type CacheMetrics = Record<'data' | 'used' | 'rss' | 'copyNs' | 'mapNs', number>
 
 const rateLabels: Readonly<Partial<Record<keyof ClientMetrics, string>>> = {
@@ -75,7 +75,7 @@ export async function benchClients({ print }: BenchContext): Promise<void> {
   print(compareSamples('client: memory at the end', ...sides('megabytes'), memory))
   for (const [metric, label] of Object.entries(rateLabels)) {
     const goal = { atLeast: 2 }
-    // The names are those of the table above.
+    // The cast is safe, because the keys of `rateLabels` are keys of `ClientMetrics`.
     const samples = sides(metric as keyof ClientMetrics)
     print(compareSamples(label, ...samples, { digits: 0, unit: '/s', goal }))
   }
@@ -109,7 +109,7 @@ const runClientLoad = (name: 'tsctl' | 'etcd3', port: number): Promise<ClientMet
 const scriptPath = (name: string): string => path.join(import.meta.dirname, name)
 const endpointAt = (port: number): string => `http://127.0.0.1:${port}`
 
-/** What a program on Node prints, as JSON. */
+/** Runs a Node script and parses its output as JSON. */
 async function runJsonScript<T>(...args: readonly string[]): Promise<T> {
   const { stdout } = await promisify(execFile)(process.execPath, args)
   return JSON.parse(stdout) as T

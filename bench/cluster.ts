@@ -1,5 +1,6 @@
-// cluster.ts: three members on this machine, ours against etcd's: puts with many in flight and one
-// after the other, sent to the leader. A put counts when two of three disks have it.
+// This benchmark compares a local three-member tsctl cluster with an etcd cluster. It sends puts to
+// the leader, both concurrently and one at a time. A put completes once two of the three members
+// have written it to disk.
 import { execFile } from 'node:child_process'
 import path from 'node:path'
 import { promisify } from 'node:util'
@@ -28,7 +29,7 @@ export async function benchCluster({ print }: BenchContext): Promise<void> {
   await using theirs = await startCluster('etcd')
   for (const { name, ...load } of loads) {
     const results: { ours: LoadResult; theirs: LoadResult }[] = []
-    for (const cluster of [ours, theirs]) await runPutLoad(cluster, load) // warms both up
+    for (const cluster of [ours, theirs]) await runPutLoad(cluster, load) // warm-up
     for (let i = 0; i < rounds; i++) {
       results.push({ ours: await runPutLoad(ours, load), theirs: await runPutLoad(theirs, load) })
     }
@@ -50,7 +51,7 @@ export async function benchCluster({ print }: BenchContext): Promise<void> {
 
 const rateOf = ({ calls, seconds }: LoadResult): number => calls / seconds
 
-/** With the defaults of both: every member syncs its log. */
+/** Starts a cluster with default settings, under which every member syncs its log. */
 function startCluster(program: Program): Promise<ProcessCluster> {
   return startProcessCluster({
     programs: [program, program, program],

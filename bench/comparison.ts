@@ -1,5 +1,5 @@
-// figures.ts: what a measurement says: two figures side by side, their ratio, and the goal that
-// the ratio is held against. Seconds of one machine mean little; the ratio travels.
+// This module formats benchmark results as two values side by side, their ratio, and the goal for
+// that ratio. Absolute times depend on the machine, whereas ratios are comparable across machines.
 
 export type Goal = { readonly atMost: number } | { readonly atLeast: number }
 
@@ -7,12 +7,12 @@ export interface Comparison {
   label: string
   ours: { name: string; text: string }
   theirs: { name: string; text: string }
-  /** Ours divided by theirs. */
+  /** Our result divided by the baseline's. */
   ratio: number
   goal: Goal | undefined
 }
 
-/** Writes one line, or a remark. */
+/** Prints a comparison or a line of plain text. */
 export type Print = (line: Comparison | string) => void
 
 export function median(samples: readonly number[]): number {
@@ -22,7 +22,7 @@ export function median(samples: readonly number[]): number {
   return sorted.length % 2 === 1 ? high : ((sorted[middle - 1] ?? high) + high) / 2
 }
 
-/** The median, and between which values it lies: 61.2 ms (58.1-70.3). */
+/** Formats the median with the minimum and maximum: `61.2 ms (58.1-70.3)`. */
 export function formatSamples(samples: readonly number[], digits: number, unit: string): string {
   const texts = [median(samples), Math.min(...samples), Math.max(...samples)].map((value) =>
     value.toFixed(digits),
@@ -32,7 +32,7 @@ export function formatSamples(samples: readonly number[], digits: number, unit: 
     : `${texts[0]} ${unit} (${texts[1]}-${texts[2]})`
 }
 
-/** Both sides measured in the same unit, run by run; the ratio is that of the medians. */
+/** Compares two series of samples in the same unit. The ratio is that of their medians. */
 export function compareSamples(
   label: string,
   ours: { name: string; samples: readonly number[] },

@@ -1,6 +1,6 @@
-// parts.ts: what is measured, one function a part. Both sides of a comparison take turns inside
-// one run, so that what else the machine does meets both. Client tools are compared on the bundled
-// server: the same data, the same server, one tool after the other.
+// This module defines the context that all benchmarks share, and the core server and CLI
+// benchmarks. The two sides of a comparison alternate within one run, so that background load on
+// the machine affects both. CLI tools are compared on the bundled server, with the same data.
 import { execFile } from 'node:child_process'
 import { once } from 'node:events'
 import path from 'node:path'
@@ -22,13 +22,16 @@ import {
 import { baselineServer, bundledServer, etcd, type MeasuredServer, startServer } from './servers.js'
 
 export interface BenchContext {
-  /** Whether etcd and etcdctl are there; parts that compare with nothing else are left out. */
+  /**
+   * Whether etcd and etcdctl are installed. Benchmarks that have no other baseline are skipped
+   * without them.
+   */
   hasEtcd: boolean
-  /** A directory for files that goes away at the end. */
+  /** A temporary directory that is removed at the end. */
   dir: string
-  /** The bundled server that client tools are measured on. */
+  /** The bundled server that CLI tools are measured against. */
   server: MeasuredServer
-  /** Puts the large data set into it, once. */
+  /** Loads the large data set into `server`, unless that was already done. */
   ensureLargeKeys(): Promise<void>
   print: Print
 }
@@ -40,13 +43,16 @@ const loadRounds = 5
 const inFlight = 128
 const connections = 8
 
-/** Answers a second with 128 calls in flight, and what they cost. Writes are synced on both. */
+/**
+ * Measures the throughput, latency and CPU cost with 128 requests in flight. Both servers sync
+ * their writes.
+ */
 export async function benchServerLoad({ print }: BenchContext): Promise<void> {
   await using ours = await startServer(bundledServer)
   await using theirs = await startServer(baselineServer())
   for (const kind of ['put', 'range', 'txn'] as const) {
     const rounds: { ours: LoadMetrics; theirs: LoadMetrics }[] = []
-    for (const server of [ours, theirs]) await runLoadGenerator(server, kind) // warms both up
+    for (const server of [ours, theirs]) await runLoadGenerator(server, kind) // warm-up
     for (let i = 0; i < loadRounds; i++) {
       rounds.push({
         ours: await runLoadGenerator(ours, kind),
@@ -85,12 +91,13 @@ export async function benchServerLoad({ print }: BenchContext): Promise<void> {
 
 export interface LoadMetrics extends LoadResult {
   rate: number
-  /** Processor time of the server a call, in microseconds. */
+  /** The server's CPU time per request, in microseconds. */
   costUs: number
-  /** Part of the time that the generator was busy. */
+  /** The fraction of the time that the load generator was busy. */
   generatorUtilization: number
 }
 
+/** Runs the load generator against `server` for one round. */
 export async function runLoadGenerator(
   { port, pid }: MeasuredServer,
   kind: LoadKind,
@@ -108,10 +115,16 @@ export async function runLoadGenerator(
   }
 }
 
-/** etcd waits for a random time, up to a second, before it elects itself. */
+/**
+ * Many rounds are needed, because etcd waits a random time of up to a second before it elects
+ * itself.
+ */
 const startRounds = 15
 
-/** From the spawn of a server with an empty directory to its answer to a put. */
+/**
+ * Measures the time from spawning a server with an empty data directory to its first response to a
+ * put.
+ */
 export async function benchServerStart({ print }: BenchContext): Promise<void> {
   const ours: number[] = []
   const theirs: number[] = []
@@ -134,7 +147,7 @@ export async function benchServerStart({ print }: BenchContext): Promise<void> {
 /** 300,000 keys with values of 200 bytes. */
 export const largeKeys = { prefix: 'bench/large/', count: 300_000, valueBytes: 200 }
 
-/** All of them to a file: time and memory. */
+/** Measures the time and memory that it takes to write all keys of `largeKeys` to a file. */
 export async function benchLargeGet({
   server,
   dir,
@@ -152,7 +165,7 @@ export async function benchLargeGet({
   })
 }
 
-/** The whole database to a file, some 200 MB. */
+/** Measures saving the whole database, about 200 MB, to a file. */
 export async function benchSnapshotSave({
   server,
   dir,
@@ -170,10 +183,10 @@ export async function benchSnapshotSave({
   })
 }
 
-/** Single runs differ by a fifth. */
+/** The number of runs per tool. Single runs vary by about 20%. */
 const processRounds = 7
 
-/** Runs of each tool by turns. */
+/** Runs tsctl and the baseline tool alternately, and prints their times and peak memory. */
 export async function compareTools(
   label: string,
   print: Print,
@@ -208,10 +221,10 @@ export async function compareTools(
 }
 
 const watchedEvents = 200_000
-/** PUT, key, value. */
+/** Each event prints three lines: PUT, the key and the value. */
 const linesPerEvent = 3
 
-/** Events of the past through a pipe: from the spawn to the last line. */
+/** Measures replaying past events to a pipe, from the spawn to the last line. */
 export async function benchWatch({ server, ensureLargeKeys, print }: BenchContext): Promise<void> {
   await ensureLargeKeys()
   const env = clientEnv(server.port)
@@ -257,7 +270,7 @@ function lineCount(chunk: Buffer): number {
 const putCount = 10_000
 const etcdctlRuns = 200
 
-/** Many puts by one program that holds a connection, against a process for each. */
+/** Compares many puts from one process over one connection with one etcdctl process per put. */
 export async function benchManyPuts({ server, print }: BenchContext): Promise<void> {
   const env = clientEnv(server.port)
   const program = {

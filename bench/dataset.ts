@@ -1,5 +1,5 @@
-// dataset.ts: puts many keys into a server before something is measured on them: a hundred keys a
-// transaction, a few transactions at a time.
+// This module loads many keys into a server before a measurement, with 100 keys per transaction and
+// several transactions in flight.
 import { connect } from '../src/sdk/index.js'
 
 const keysPerTransaction = 100
@@ -11,6 +11,7 @@ export interface Dataset {
   valueBytes: number
 }
 
+/** Writes the keys of a data set to the local server at `port`. */
 export async function loadDataset(
   port: number,
   { prefix, count, valueBytes }: Dataset,

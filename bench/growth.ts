@@ -1,6 +1,7 @@
-// growth.ts: what commands take in stores of three sizes, each ten times the one before, on both
-// servers. Time may grow with what a command is asked for, mostly a tenth of the keys, and never
-// with its square, nor with what else is there; memory stays flat.
+// This benchmark measures how commands scale, on both servers, with three store sizes that each
+// differ by a factor of ten. A command's time may grow linearly with the data that it works on
+// (usually a tenth of the keys), but not quadratically, and not with the rest of the store. Its
+// memory use must stay constant.
 import { createWriteStream, rmSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { Readable } from 'node:stream'
@@ -15,24 +16,24 @@ import type { BenchContext } from './core-benchmarks.js'
 import { clientEnv, measureRun, type RunMetrics, tsctl } from './processes.js'
 import { bundledServer, etcd, startServer } from './servers.js'
 
-/** The largest; fewer for a try: BENCH_GROWTH_KEYS=10000 npm run bench -- growth */
+/** The largest store size. For a quick run: BENCH_GROWTH_KEYS=10000 npm run bench -- growth */
 const keysMax = Number(process.env.BENCH_GROWTH_KEYS ?? 1_000_000)
 const sizes = [keysMax / 100, keysMax / 10, keysMax]
 
 const memoryBytesMax = 200 * 2 ** 20
 
-/** What may happen from one size to the next, and at the last. */
+/** The limits on the growth from one size to the next, and on the time at the largest size. */
 interface ScalingGoal {
-  /** So many times as long. */
+  /** The maximum factor by which the time may grow. */
   readonly growthMax: number
   readonly wallMaxMs?: number
 }
 
-/** Ten times as much is asked for; with room for what else varies. */
+/** For a command whose input grows tenfold, with a margin for noise. */
 const linearGoal: ScalingGoal = { growthMax: 12 }
-/** As much is asked for, with ten times as much beside it. */
+/** For a command whose input stays the same while the store grows tenfold. */
 const constantGoal: ScalingGoal = { growthMax: 2 }
-/** Who undoes something waits for it. */
+/** The time limit for an undo, which a user waits for. */
 const interactiveLimit = { wallMaxMs: 5_000 }
 
 interface Measurement {
@@ -43,7 +44,9 @@ interface Measurement {
 const firstRevision = 2
 const value = Buffer.from('a value of some seventy-five bytes, as settings and small objects have')
 
-/** A tenth of the keys below /app/, the others below fifty names of /reg/. */
+/**
+ * Returns a store with a tenth of its keys under /app/ and the rest in 50 directories under /reg/.
+ */
 const storeOf = (count: number): Records => ({
   count,
   recordOf(index) {
@@ -92,7 +95,7 @@ export async function benchGrowth({ dir, hasEtcd, print }: BenchContext): Promis
   }
 }
 
-/** find --from    304 ms    522 ms (1.7 x)    740 ms (1.4 x)    55 MiB */
+/** Formats one result line: `find --from 304 ms 522 ms (1.7 x) 740 ms (1.4 x) 55 MiB`. */
 function formatGrowth(label: string, rows: readonly Measurement[]): string {
   const { growthMax, wallMaxMs = Number.POSITIVE_INFINITY } = rows[0]?.goal ?? linearGoal
   const runs = rows.map(({ run }) => run)
@@ -121,7 +124,7 @@ async function measureCommands(
     results.set(label, { run: await measureRun(tsctl, args, { env }), goal })
   }
   const connection = await connect({ endpoints: [`127.0.0.1:${port}`] })
-  // A cluster that is in use forgets what is older than some minutes.
+  // A production cluster compacts history that is more than a few minutes old.
   await connection.kv.compact({ revision: `${firstRevision + size - 1}` })
   const smallDeleteRevision = await deleteKeys(connection, '/reg/name01/', '/reg/name02/')
   await run('find --from', [
@@ -189,7 +192,7 @@ async function measureCommands(
   return results
 }
 
-/** The form in which `export` writes. */
+/** Writes JSON Lines in the format of `export`. */
 async function writeLines(file: string, count: number, keyOf: (index: number) => string) {
   const lines = function* () {
     for (let index = 0; index < count; index++)
@@ -198,15 +201,15 @@ async function writeLines(file: string, count: number, keyOf: (index: number) =>
   await pipeline(Readable.from(lines()), createWriteStream(file))
 }
 
-/** The revision that deleted them. */
+/** Deletes a key range and returns the revision of the deletion. */
 async function deleteKeys({ kv }: Connection, from: string, end: string): Promise<number> {
   const range = { key: Buffer.from(from), range_end: Buffer.from(end) }
   return Number((await kv.deleteRange(range)).header?.revision)
 }
 
 /**
- * Writes the keys below /app/ as an import does, while others write so many keys between two of its
- * transactions. Returns the revisions as its undo names them.
+ * Rewrites the keys under /app/ as an import would, with `othersCount` unrelated writes after each
+ * transaction. Returns the revision ranges that undo the import.
  */
 async function simulateImport(
   { kv }: Connection,
@@ -227,7 +230,10 @@ async function simulateImport(
 
 const unrelatedKey = Buffer.from('/other')
 
-/** Writes some of the largest values there may be, each twice; the revision between the two. */
+/**
+ * Writes `count` values of nearly the maximum size, twice each. Returns the revision between the
+ * two passes.
+ */
 async function writeLargeValuesTwice({ kv }: Connection, count: number): Promise<number> {
   let middleRevision = 0
   for (const byte of ['a', 'b']) {

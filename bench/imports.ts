@@ -1,8 +1,8 @@
-// imports.ts: many keys written by `import` and read by `export`, on both servers, beside a program
-// that handles one key after the other over one connection. For writes that is a Go program,
-// `etcdctl make-mirror`, which copies so what is there when it begins. It does not end by itself,
-// so its time runs until the last key has arrived. For reads it is the least client that there can
-// be. Both get a tenth of the keys, and their time counts ten times.
+// This benchmark measures `import` and `export` of many keys on both servers. The baseline handles
+// one key at a time over one connection. For writes it is a Go program, `etcdctl make-mirror`,
+// which copies the existing keys that way; since it never exits, it is timed until the last key
+// arrives. For reads it is a minimal client. The baselines process a tenth of the keys, and their
+// times are multiplied by ten.
 import { once } from 'node:events'
 import path from 'node:path'
 import { RangeRequest } from '../src/protocol/etcd/gen/rpc.js'
@@ -14,7 +14,7 @@ import { clientEnv, etcdctl, measureRun, startProgram, tsctl } from './processes
 import { RawClient } from './raw-client.js'
 import { bundledServer, etcd, type MeasuredServer, startServer } from './servers.js'
 
-/** Fewer for a try: BENCH_IMPORT_KEYS=1000 npm run bench -- import */
+/** The number of keys. For a quick run: BENCH_IMPORT_KEYS=1000 npm run bench -- import */
 const count = Number(process.env.BENCH_IMPORT_KEYS ?? 100_000)
 const tenthCount = Math.ceil(count / 10)
 const valueBytes = 200
@@ -62,7 +62,7 @@ async function measureOnServer(
     peaks.import.push(importRun.peakBytes / 2 ** 20)
     peaks.export.push(exportRun.peakBytes / 2 ** 20)
   }
-  // Once: they take the longest, and vary the least.
+  // Run the baselines only once, because they take the longest and vary the least.
   samples.puts?.push(10 * (await timeMakeMirror(source, target, 'mirror/')))
   samples.gets?.push(10 * (await timeSequentialGets(target, 'run/0/')))
   const smallImportRun = await measureRun(
@@ -89,7 +89,7 @@ async function measureOnServer(
   }
 }
 
-/** Milliseconds until a tenth of the keys is there. */
+/** Returns the milliseconds that `etcdctl make-mirror` takes to copy a tenth of the keys. */
 async function timeMakeMirror(
   source: MeasuredServer,
   target: MeasuredServer,
@@ -116,7 +116,7 @@ async function timeMakeMirror(
   }
 }
 
-/** Between two looks at what has arrived. */
+/** The interval for polling the number of copied keys. */
 const pollIntervalMs = 20
 
 async function countKeys({ kv }: Connection, prefix: string): Promise<number> {
@@ -124,7 +124,7 @@ async function countKeys({ kv }: Connection, prefix: string): Promise<number> {
   return Number((await kv.range({ ...range, count_only: true })).count)
 }
 
-/** Milliseconds for a tenth of the keys, each asked for when the one before it is there. */
+/** Returns the milliseconds that it takes to read a tenth of the keys, one request at a time. */
 async function timeSequentialGets({ port }: MeasuredServer, prefix: string): Promise<number> {
   const startMs = performance.now()
   await new Promise<void>((resolve, reject) => {

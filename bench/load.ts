@@ -1,5 +1,6 @@
-// load.ts: the load generator, a process of its own: keeps a number of calls in flight for some
-// seconds and prints what it saw as one JSON line. Requests are encoded before the clock starts.
+// This script is the load generator, which runs as a separate process. It keeps a fixed number of
+// requests in flight for some seconds and prints the results as one line of JSON. Requests are
+// encoded before timing starts.
 //
 //     load.ts PORT KIND SECONDS IN_FLIGHT CONNECTIONS
 import { once } from 'node:events'
@@ -20,11 +21,14 @@ export interface LoadResult {
   seconds: number
   p50Ms: number
   p99Ms: number
-  /** Processor time of the generator. */
+  /** The CPU time that the generator itself used. */
   cpuSeconds: number
 }
 
-/** Keys are used again and again, each by all kinds: a put finds a key, as in a system at work. */
+/**
+ * All kinds of load reuse the same keys, so a put overwrites an existing key, as it usually does in
+ * production.
+ */
 const keyCount = 10_000
 const value = Buffer.alloc(200, 'v')
 
@@ -37,7 +41,7 @@ const methods: Record<LoadKind, string> = {
 const encoders: Record<LoadKind, (key: Buffer) => Uint8Array> = {
   put: (key) => PutRequest.encode(PutRequest.fromPartial({ key, value })).finish(),
   range: (key) => RangeRequest.encode(RangeRequest.fromPartial({ key })).finish(),
-  // If the key exists, put it and read it: a guarded update, of the size that locks have.
+  // A conditional update of about the size that locks use: if the key exists, write it and read it.
   txn: (key) =>
     TxnRequest.encode(
       TxnRequest.fromPartial({
@@ -87,7 +91,8 @@ async function runLoad(
   let activeCount = inFlight
   const sendNext = (client: RawClient): void => {
     const sentAtMs = performance.now()
-    // A stride apart from the order of insertion, so that neighbors are not asked in turn.
+    // Step through the keys with a stride, so that consecutive requests do not hit neighboring
+    // keys.
     const request = requests[(nextIndex++ * 4099) % requests.length] as Uint8Array
     client.call(request, (isOk) => {
       const now = performance.now()

@@ -1,6 +1,6 @@
-// main.ts: the benchmarks, side by side with etcd and etcdctl (`npm run bench`). Words choose
-// parts: `npm run bench -- get server`. Nothing here can fail a test; what cannot be compared,
-// because etcd is not installed, is skipped and says so.
+// This script runs the benchmarks that compare tsctl with etcd and etcdctl (`npm run bench`).
+// Arguments select benchmarks: `npm run bench -- get server`. The results never fail a test. If
+// etcd is not installed, the benchmarks that need it are reported as skipped.
 import { mkdtempSync, rmSync } from 'node:fs'
 import { cpus, tmpdir } from 'node:os'
 import path from 'node:path'
@@ -88,7 +88,7 @@ async function main(names: readonly string[]): Promise<void> {
   }
 }
 
-/** A part that fails says so, and the others still run. */
+/** Runs one benchmark. A failure is reported and does not stop the others. */
 async function runBenchmark(
   name: string,
   benchmark: Benchmark,

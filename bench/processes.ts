@@ -1,12 +1,12 @@
-// processes.ts: runs whole processes and measures them from outside: wall time from the spawn to
-// the exit, processor time, and the most memory that was resident.
+// This module runs child processes and measures them from the outside: wall time from spawn to
+// exit, CPU time, and peak resident memory.
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import { closeSync, openSync, readFileSync } from 'node:fs'
 import path from 'node:path'
 import { checkout } from '../test/support/program.js'
 
-/** A program with the words that come before all others. */
+/** A program to run. `argv` is the executable followed by the arguments that precede all others. */
 export interface Program {
   readonly name: string
   readonly argv: readonly string[]
@@ -17,18 +17,23 @@ export const tsctl: Program = {
   argv: [process.execPath, path.join(checkout, 'bin/tsctl.js')],
 }
 export const etcdctl: Program = { name: 'etcdctl', argv: ['etcdctl'] }
-/** From etcd 3.5 on; the only one for files from 3.6 on. */
+/**
+ * etcdutl exists from etcd 3.5 on. From 3.6 on, it is the only etcd tool that works on snapshot
+ * files.
+ */
 export const etcdutl: Program = { name: 'etcdutl', argv: ['etcdutl'] }
 export const bareNode: Program = { name: 'node -e 0', argv: [process.execPath, '-e', '0'] }
 
-/** Ten times what the longest run takes on a slow machine: what takes longer hangs. */
+/**
+ * The time after which a run is considered hung. It is ten times the longest run on a slow machine.
+ */
 export const runTimeoutMs = 300_000
 
 export interface RunMetrics {
   wallMs: number
-  /** Processor time; 0 where the system does not tell. */
+  /** The CPU time, or 0 if the system does not report it. */
   cpuMs: number
-  /** 0 where the system does not tell. */
+  /** The peak resident memory, or 0 if the system does not report it. */
   peakBytes: number
 }
 
@@ -36,7 +41,7 @@ export function isInstalled(program: string): boolean {
   return spawnSync(program, ['--version'], { stdio: 'ignore' }).error === undefined
 }
 
-/** Both tools find their server by the same variable. */
+/** Returns the environment that points tsctl or etcdctl at a local server. */
 export const clientEnv = (port: number): NodeJS.ProcessEnv => ({
   PATH: process.env.PATH,
   ETCDCTL_API: '3',
@@ -57,7 +62,10 @@ export function startProgram(
   return child
 }
 
-/** Runs to the end, standard output into `file` if there is one. A failing run fails the bench. */
+/**
+ * Runs a program to completion and measures it. Standard output goes to `file`, if there is one.
+ * Throws if the program fails.
+ */
 export async function measureRun(
   program: Program,
   args: readonly string[],
@@ -84,8 +92,8 @@ export async function measureRun(
 }
 
 /**
- * Reads now and then what a process used so far. Both figures only rise, so what is missed is what
- * they grow by in the last moments.
+ * Periodically samples a process's CPU time and peak memory. Both values only increase, so only the
+ * growth after the last sample is missed.
  */
 function sampleUsage(child: ChildProcess): { stop(): Pick<RunMetrics, 'cpuMs' | 'peakBytes'> } {
   let [cpuMs, peakBytes] = [0, 0]
@@ -107,20 +115,21 @@ function statusKilobytes(pid: number | undefined, field: string): number {
     const status = readFileSync(`/proc/${pid}/status`, 'latin1')
     return Number(new RegExp(`^${field}:\\s*(\\d+) kB`, 'm').exec(status)?.[1] ?? 0)
   } catch {
-    return 0 // it ended between two looks, or this system has no /proc
+    return 0 // The process has exited, or this system has no /proc.
   }
 }
 
-/** Memory of a running process that is resident now; 0 where the system does not tell. */
+/** Returns the current resident memory of a process, or 0 if the system does not report it. */
 export function residentBytes(pid: number): number {
   return statusKilobytes(pid, 'VmRSS') * 1024
 }
 
-/** Processor time of a running process so far; 0 where the system does not tell. */
+/** Returns the CPU time that a process has used so far, or 0 if the system does not report it. */
 export function cpuSeconds(pid: number): number {
   try {
     const text = readFileSync(`/proc/${pid}/stat`, 'latin1')
-    // The fields after the command name, which may hold anything: user and system time are 14, 15.
+    // Skip the command name, which can contain any character. User and system time are fields 14
+    // and 15.
     const fields = text.slice(text.lastIndexOf(')') + 2).split(' ')
     return (Number(fields[11]) + Number(fields[12])) / ticksPerSecond
   } catch {
@@ -128,5 +137,5 @@ export function cpuSeconds(pid: number): number {
   }
 }
 
-/** USER_HZ, which is 100 on every Linux there is. */
+/** USER_HZ, which is 100 on all Linux systems. */
 const ticksPerSecond = 100

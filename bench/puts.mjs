@@ -1,5 +1,5 @@
-// puts.mjs: as many puts as its argument says, over one connection of the built library. Plain
-// JavaScript: its start is part of what is measured.
+// This script sends the number of puts given as its argument over one connection, using the built
+// client library. It is plain JavaScript because its startup time is part of the measurement.
 import { connect } from '../dist/index.js'
 
 const inFlight = 128

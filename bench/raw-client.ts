@@ -1,9 +1,10 @@
-// raw-client.ts: the least of an HTTP/2 client that can call one gRPC method over and over. A load
-// generator must cost less than the server that it loads; a real client costs as much. So headers
-// are sent as indexes into the server's table from the second call on, answers are not decoded,
-// and all frames that come out of one piece of input leave in one write.
+// `RawClient` is a minimal HTTP/2 client that calls one gRPC method repeatedly. A load generator
+// must use less CPU than the server under test, and a full client uses as much. To save CPU, this
+// client sends headers as HPACK table indexes from the second call on, does not decode responses,
+// and combines all frames triggered by one input chunk into one write.
 //
-// Not for anything but measuring: no TLS, requests of at most one frame, any refusal is fatal.
+// It is only for benchmarks: it has no TLS, a request must fit in one frame, and any rejection is
+// fatal.
 import net from 'node:net'
 import { SortedIdMap } from '../src/protocol/grpc/sorted-id-map.js'
 
@@ -11,12 +12,18 @@ const frameType = { data: 0, headers: 1, reset: 3, settings: 4, ping: 6, goaway:
 const flag = { endStream: 1, ack: 1, endHeaders: 4 }
 const frameHeaderBytes = 9
 const messageHeaderBytes = 5
-/** Both windows are opened so far that they never stand in the way. */
+/**
+ * The size of the connection and stream receive windows, large enough that flow control never
+ * blocks.
+ */
 const windowBytes = 2 ** 30
-/** What a server lets a connection send before it says more (RFC 9113 6.9.2). */
+/**
+ * The number of bytes that a connection may send before the server's first WINDOW_UPDATE (RFC 9113
+ * 6.9.2).
+ */
 const initialWindowBytes = 65_535
 
-/** Told when a call is over; false: the server refused it. */
+/** Called when a call completes. `isOk` is false if the server rejected it. */
 type CallCallback = (isOk: boolean) => void
 
 interface PendingCall {
@@ -37,7 +44,7 @@ export class RawClient {
   #pendingFrames: Buffer[] = []
   #isBatching = false
 
-  /** `onEnd` is called once, when the connection is of no more use. */
+  /** `onClose` is called when the connection becomes unusable. */
   constructor(port: number, path: string, onClose: (error: Error) => void) {
     this.#onClose = onClose
     this.#firstHeaders = encodeFirstHeaders(path, `127.0.0.1:${port}`)
@@ -53,7 +60,7 @@ export class RawClient {
     this.#openWindow(windowBytes)
   }
 
-  /** Calls under way. */
+  /** The number of calls in flight. */
   get size(): number {
     return this.#calls.size
   }
@@ -130,7 +137,7 @@ export class RawClient {
     if ((flags & flag.endStream) !== 0) this.#completeCall(stream)
   }
 
-  /** A refusal is a status without a message. */
+  /** Completes a call. A response without a message is an error status. */
   #completeCall(stream: number): void {
     const call = this.#calls.remove(stream)
     call?.done(call.hasMessage)
@@ -160,8 +167,9 @@ export class RawClient {
 }
 
 /**
- * The headers of the first call: :method POST and :scheme http from the static table, four more
- * that enter the dynamic table. The last to enter has index 62, hence laterHeaders above.
+ * Encodes the headers of the first call. `:method POST` and `:scheme http` come from the static
+ * table, and four more headers are added to the dynamic table. The last one added gets index 62,
+ * which `#laterHeaders` relies on.
  */
 function encodeFirstHeaders(path: string, authority: string): Buffer {
   return Buffer.concat([
@@ -178,7 +186,7 @@ function encodeFirstHeaders(path: string, authority: string): Buffer {
   ])
 }
 
-/** Up to 126 bytes, as they are. */
+/** Encodes an HPACK string literal of up to 126 bytes, without Huffman coding. */
 const hpackString = (text: string): Buffer =>
   Buffer.concat([Buffer.from([text.length]), Buffer.from(text)])
 

@@ -1,5 +1,6 @@
-// servers.ts: the two servers under measurement, each a process of its own with a fresh data
-// directory on the same disk, with etcd's defaults: every write is synced before its answer.
+// This module starts the servers under test, tsctl and etcd. Each runs in its own process with a
+// fresh data directory on the same disk. Both use etcd's defaults, so every write is synced before
+// it is acknowledged.
 import type { ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdtempSync, rmSync } from 'node:fs'
@@ -13,10 +14,10 @@ import { RawClient } from './raw-client.js'
 export interface MeasuredServer extends AsyncDisposable {
   readonly name: string
   readonly port: number
-  /** For other members; a server that has none may use it as it likes. */
+  /** The peer port. A server without peers may use it for something else. */
   readonly peerPort: number
   readonly pid: number
-  /** From the spawn to the answer of the first put. */
+  /** The time from the spawn to the response to the first put. */
   readonly startMs: number
 }
 
@@ -38,14 +39,14 @@ export const bundledServer: ServerKind = {
 
 const tlsFixtures = path.join(import.meta.dirname, '../fixtures/tls')
 
-/** What a client needs for the other port of `secureServer`. */
+/** The client flags for connecting to the TLS port of `secureServer`. */
 export const tlsFlags: readonly string[] = [
   `--cacert=${path.join(tlsFixtures, 'ca.crt')}`,
   `--cert=${path.join(tlsFixtures, 'client.crt')}`,
   `--key=${path.join(tlsFixtures, 'client.key')}`,
 ]
 
-/** Speaks TLS at its second port. */
+/** A server that also serves clients over TLS, on `peerPort`. */
 export const secureServer: ServerKind = {
   program: tsctl,
   args: ({ port, peerPort, dataDir }) => [
@@ -72,7 +73,10 @@ export const etcd: ServerKind = {
   ],
 }
 
-/** etcd, or the tsctl built in the folder OTHER_TSCTL, to see what a change costs. */
+/**
+ * Returns the baseline server: etcd or, to measure the cost of a change, the tsctl build in the
+ * folder OTHER_TSCTL.
+ */
 export function baselineServer(): ServerKind {
   const { OTHER_TSCTL: folder } = process.env
   if (folder === undefined) return etcd
@@ -115,7 +119,7 @@ async function killAndWait(child: ChildProcess): Promise<void> {
   await once(child, 'exit')
 }
 
-/** How soon after a refused connection the next one is tried. */
+/** The delay before reconnecting after a refused connection. */
 const reconnectDelayMs = 2
 
 async function tryPut(port: number): Promise<boolean> {

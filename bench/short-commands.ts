@@ -1,6 +1,6 @@
-// short-commands.ts: what a person or a script waits for at each command: whole processes of tsctl,
-// as the single executable and on Node, beside etcdctl and a second etcdctl that NEWER_ETCDCTL
-// names. They take turns on one server.
+// This benchmark measures the total run time of short commands, which is what a user or a script
+// waits for. It compares tsctl (as the single executable and on Node) with etcdctl, and with a
+// second etcdctl if NEWER_ETCDCTL names one. The programs take turns against one server.
 import { execFileSync } from 'node:child_process'
 import { once } from 'node:events'
 import { closeSync, existsSync, openSync, read, writeSync } from 'node:fs'
@@ -55,7 +55,7 @@ export async function benchShortCommands({
   hasEtcd,
   print,
 }: BenchContext): Promise<void> {
-  // A script reads what a command prints.
+  // Write the output to a file, because a script would capture it.
   const file = path.join(dir, 'output')
   const env = clientEnv(server.port)
   const { NEWER_ETCDCTL: newerEtcdctl } = process.env
@@ -111,13 +111,16 @@ export async function benchShortCommands({
   }
 }
 
-/** A login with bcrypt and Node's start of TLS take longer than `node -e 0` by themselves. */
+/**
+ * Returns the goal relative to `node -e 0`. The login and TLS cases have none, because bcrypt and
+ * Node's TLS startup each take longer than that baseline.
+ */
 function goalOnNode(label: string): Goal | undefined {
   if (label === 'get --user' || label === 'get, TLS') return undefined
   return label === 'get' ? budgets.getOnNode : budgets.otherOnNode
 }
 
-/** etcdctl 3.4.23 */
+/** Returns a label such as `etcdctl 3.4.23`. */
 function versionOf(file: string, env: NodeJS.ProcessEnv): string {
   const text = execFileSync(file, ['version'], { env, encoding: 'utf8' })
   return `etcdctl ${/version: (\S+)/.exec(text)?.[1]}`
@@ -129,7 +132,7 @@ async function timeCommandMs(
   { env, file }: { env: NodeJS.ProcessEnv; file: string },
 ): Promise<number> {
   if (args[0] !== 'watch') return (await measureRun(program, args, { env, file })).wallMs
-  // A pipe as a shell makes it: those of Node are sockets.
+  // Use a FIFO to get a real pipe, as a shell creates. Node's pipes are sockets.
   const name = `${file}.pipe`
   if (!existsSync(name)) execFileSync('mkfifo', [name])
   const pipe = openSync(name, 'r+')

@@ -1,7 +1,6 @@
-// snapshot-files.ts: what is done with a snapshot of a gigabyte: saved from an etcd that holds it,
-// looked into, verified, restored. Memory has to stay flat whatever the size, so the peak of each
-// command stands beside that of a command that does nothing. Beside etcd 3.7 files are the business
-// of etcdutl.
+// This benchmark saves (from etcd), inspects, verifies and restores a 1 GB snapshot. Memory use
+// must not depend on the file size, so the peak is also compared with that of a command that does
+// nothing. With etcd 3.7, the baseline for file commands is etcdutl.
 import { rmSync } from 'node:fs'
 import path from 'node:path'
 import { writeBigSnapshot } from '../scripts/big-snapshot.js'
@@ -18,11 +17,11 @@ import {
 } from './processes.js'
 import { etcd, startServer } from './servers.js'
 
-/** Fewer for a try: BENCH_FILE_BYTES=5e7 npm run bench -- files */
+/** The snapshot size. For a quick run: BENCH_FILE_BYTES=5e7 npm run bench -- files */
 const snapshotBytes = Number(process.env.BENCH_FILE_BYTES ?? 1e9)
 const env = clientEnv(0)
 
-/** What etcd has for files. */
+/** The etcd tool that works on snapshot files. */
 const baselineTool = isInstalled('etcdutl') ? etcdutl : etcdctl
 
 export async function benchSnapshotFiles(bench: BenchContext): Promise<void> {
@@ -50,7 +49,10 @@ async function measureRestore(program: Program, file: string, dataDir: string) {
   return await measureRun(program, args, { env })
 }
 
-/** etcd's tools cannot verify; their check of the pages is what comes next to it. */
+/**
+ * etcd's tools have no `verify` command. The closest baseline is the page check in `snapshot
+ * status`.
+ */
 async function measureVerify({ print }: BenchContext, file: string): Promise<void> {
   const idle = await measureRun(tsctl, ['version'], { env })
   const ours = await measureRun(tsctl, ['snapshot', 'verify', file], { env })
@@ -64,7 +66,7 @@ async function measureVerify({ print }: BenchContext, file: string): Promise<voi
   print(`  (its peak memory is ${peaks[0]} MiB, where tsctl version has ${peaks[1]})`)
 }
 
-/** From a real etcd, on a directory that its own tool restored. */
+/** Measures saving from a real etcd, whose data directory was restored by etcd's own tool. */
 async function measureSave({ dir, print }: BenchContext, file: string): Promise<void> {
   const dataDir = path.join(dir, 'served')
   await measureRestore(baselineTool, file, dataDir)

@@ -1,6 +1,6 @@
-// screen.ts: `tsctl browse` above a million keys in one level, in a terminal that util-linux makes:
-// the time to the first keys beside that of `ls`, from a key press to what it changes, and what is
-// sent for one step down.
+// This benchmark measures `tsctl browse` with a million keys in one directory, in a pseudo-terminal
+// created by util-linux's `script`. It reports the time until the first keys appear (compared with
+// `ls`), the latency of a key press, and the bytes written for moving down one row.
 import { type ChildProcessByStdio, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import type { Readable, Writable } from 'node:stream'
@@ -67,7 +67,10 @@ async function timeFirstLsLine(env: NodeJS.ProcessEnv): Promise<number> {
   return elapsedMs
 }
 
-/** Reads until the terminal was sent a text; tells when the first piece came, and how much. */
+/**
+ * Reads the terminal output until it contains `text`. Returns the arrival time of the first chunk
+ * and the number of bytes read.
+ */
 async function readUntil(
   { stdout }: TerminalProcess,
   text: string,

@@ -1,4 +1,5 @@
-// visits.ts: a server with a million keys in one level, for the screens that show them.
+// This module starts a server with a million keys in one directory, for the web UI and terminal UI
+// benchmarks.
 import { rmSync } from 'node:fs'
 import path from 'node:path'
 import { encodeKeyValue, type Records, writeRecords } from '../scripts/big-snapshot.js'
@@ -8,7 +9,7 @@ import { bundledServer, type MeasuredServer, startServer } from './servers.js'
 
 export const keyCount = Number(process.env.BENCH_PAGE_KEYS ?? 1_000_000)
 
-/** `/visits/0000000 …`, one behind the other. */
+/** The consecutive keys `/visits/0000000`, `/visits/0000001` and so on. */
 const visits: Records = {
   count: keyCount,
   recordOf(index) {

@@ -1,13 +1,13 @@
-// watchers.ts: holds a thousand watchers and ten thousand leases while a hundred thousand writes
-// pass, checks that every watcher was told everything, once and in order, and prints what it cost:
-// for the bundled server as a process of its own, beside a real etcd where one is installed.
+// This benchmark keeps 1,000 watchers and 10,000 leases open during 100,000 writes. It checks that
+// every watcher receives every event exactly once and in order, and prints the cost for the bundled
+// server (in its own process) and for etcd, if that is installed.
 //
 //     npx tsx bench/watchers.ts [--watchers 1000] [--leases 10000] [--writes 100000] [--heap]
 //
-// Processor time is the server's alone. What a phase leaves behind is compacted, and the memory
-// that is resident then is held against that after a small store was compacted at the start. With
-// --heap the server runs in this process and its memory is counted in objects that are reachable:
-// what is resident also holds what no collection has looked at yet.
+// The CPU time is that of the server only. The history of each phase is compacted, and the resident
+// memory is then compared with that after a small store was compacted at the start. With --heap,
+// the server runs in this process and only reachable objects are counted, because resident memory
+// also includes uncollected garbage.
 import { setTimeout } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
 import { setFlagsFromString } from 'node:v8'
@@ -18,7 +18,7 @@ import { compareSamples, formatComparison } from './comparison.js'
 import { isInstalled, residentBytes } from './processes.js'
 import { bundledServer, etcd, startServer } from './servers.js'
 
-/** As long as a server gets to give memory back: V8 looks for garbage after 8 idle seconds. */
+/** The time that a server gets to release memory. V8 collects garbage after 8 idle seconds. */
 const idleMs = 15_000
 
 const { values } = parseArgs({
@@ -46,14 +46,17 @@ async function measureServer(kind: typeof etcd): Promise<Figures> {
   return await measureLoad({ port, pid, memoryBytes }, load, (line) => print(`${name}: ${line}`))
 }
 
-/** Here the processor time is that of both ends, so that only the memory says anything. */
+/**
+ * Measures the heap of an in-process server. Only the memory results are meaningful, because the
+ * CPU time includes the client.
+ */
 async function measureHeap(): Promise<void> {
   setFlagsFromString('--expose-gc')
   const collectGarbage = runInNewContext('gc') as () => void
   await using server = await startEmbedded()
   const memoryBytes = async () => {
     collectGarbage()
-    await setTimeout(100) // what was collected may have handles, which go a little later
+    await setTimeout(100) // Collected objects may own handles that are released slightly later.
     collectGarbage()
     const { heapUsed, external } = process.memoryUsage()
     return heapUsed + external

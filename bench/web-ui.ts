@@ -1,6 +1,7 @@
-// page.ts: `tsctl ui` above a million keys in one level: the time to the first keys on the screen,
-// from a key press to what it changes there, and the memory of page and command after a scroll
-// through 100,000 rows. Times are taken inside of the page, so that they are those of a person.
+// This benchmark measures `tsctl ui` with a million keys in one directory: the time until the first
+// keys appear, the latency of a key press, and the memory use of the browser page and the command
+// after scrolling through 100,000 rows. Times are taken inside the page, so they reflect what a
+// user experiences.
 import { once } from 'node:events'
 import type { Page } from 'playwright-core'
 import { startBrowser } from '../test/support/browser.js'
@@ -37,10 +38,11 @@ export async function benchWebUi({ dir, print }: BenchContext): Promise<void> {
       await tab?.close()
       tab = await browser.newPage({ viewport: { width: 1280, height: 800 } })
       await tab.addInitScript({ content: rowObserverScript })
-      // Not a locator: its script would run in the page meanwhile, before the first row.
+      // Do not use a locator here, because its script would run in the page before the first row
+      // appears.
       const hasRow = tab.waitForEvent('console')
       await Promise.all([hasRow, tab.goto(url)])
-      // The first time everything is cold, as it is for a person.
+      // The first round is included even though all caches are cold, as they are for a user.
       firstRowTimesMs.push(await tab.evaluate('firstRowMs'))
     }
     if (tab === undefined) return
@@ -66,7 +68,9 @@ export async function benchWebUi({ dir, print }: BenchContext): Promise<void> {
   }
 }
 
-/** Runs in the page: notes when the first row is there, and when another one is the chosen one. */
+/**
+ * A script for the page that records when the first row appears and when the selected row changes.
+ */
 const rowObserverScript = `
   globalThis.effects = []
   let pressedMs = 0
@@ -92,7 +96,7 @@ async function measureKeyPresses(tab: Page, keys: readonly string[]): Promise<nu
   await tab.evaluate('effects.length = 0')
   for (const [index, key] of keys.entries()) {
     await tab.keyboard.press(key)
-    // Not waitForFunction(): the page allows no eval().
+    // `waitForFunction()` cannot be used, because the page's security policy forbids `eval()`.
     await tab.evaluate(`new Promise((done) => {
       const look = () => (effects.length > ${index} ? done() : requestAnimationFrame(look))
       look()
@@ -101,7 +105,7 @@ async function measureKeyPresses(tab: Page, keys: readonly string[]): Promise<nu
   return tab.evaluate('effects')
 }
 
-/** Down as a person would, until so many rows have gone by. */
+/** Scrolls down in steps, as a user would, through `scrolledRows` rows. */
 async function scrollDown(tab: Page): Promise<void> {
   await tab.evaluate(`(async () => {
     const list = document.querySelector('.rows')

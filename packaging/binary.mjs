@@ -1,11 +1,12 @@
-// binary.mjs: the single executable, for machines without Node and for scripts that count
-// milliseconds: the bundles of the tool, compiled by bun into dist/bin/tsctl.
+// This script builds the single executable, dist/bin/tsctl, by compiling the CLI's bundles with
+// bun. The executable is for machines without Node and for scripts in which startup time matters.
 //
 //   npm run build:binary                           for this machine
-//   npm run build:binary -- --target linux-arm64   for others, with commas between them, or `all`
+//   npm run build:binary -- --target linux-arm64   for a comma-separated list of targets, or `all`
 //
-// The compiler comes from the package registry when this runs, into .cache/, for this machine and
-// for each target: it is also what the program runs on. dist/bin/LICENSES.txt goes along with it.
+// The script downloads bun from the package registry into .cache/, once for this machine and once
+// for each target, because bun is also the runtime inside the executable. Distribute
+// dist/bin/LICENSES.txt together with the executable.
 import { execFileSync } from 'node:child_process'
 import fs from 'node:fs'
 import path from 'node:path'
@@ -21,7 +22,7 @@ import { runtimeLicenses } from './runtime-licenses.mjs'
 
 const version = '1.4.5'
 
-/** Packages of the compiler by target. */
+/** The suffix of bun's package name for each target. */
 const packages = {
   'linux-x64': 'linux-x64-baseline',
   'linux-arm64': 'linux-aarch64',
@@ -39,11 +40,11 @@ const heapOfMachine = `export const getHeapStatistics = () => {
 }
 export const setFlagsFromString = () => {}`
 
-/** Modules that have another form for this runtime. */
+/** An esbuild plugin that substitutes bun-specific versions of some modules. */
 const otherForms = {
   name: 'other-forms',
   setup(context) {
-    // commander's `Command` extends EventEmitter for its own parser, which tsctl does not run.
+    // commander's `Command` extends EventEmitter only for its own parser, which tsctl does not run.
     context.onResolve({ filter: /^node:events$/ }, ({ importer }) =>
       /commander.lib.command\.js$/.test(importer)
         ? { path: 'events', namespace: 'events' }
@@ -58,7 +59,8 @@ const otherForms = {
     context.onLoad({ filter: /.*/, namespace: 'process' }, () => {
       return { contents: 'module.exports = process', loader: 'js' }
     })
-    // Its heap has no limit of its own. What it gives for one is ten times what is in use.
+    // bun has no heap limit and reports ten times the current usage as one, so use the machine's
+    // memory instead.
     context.onResolve({ filter: /^node:v8$/ }, () => ({ path: 'v8', namespace: 'v8' }))
     context.onLoad({ filter: /.*/, namespace: 'v8' }, () => ({ contents: heapOfMachine }))
     // A file `x-bun.ts` replaces the file `x.ts` beside it.
@@ -70,7 +72,7 @@ const otherForms = {
   },
 }
 
-/** This runtime loads each of these when it is asked for. */
+/** The built-in modules to load lazily, because bun initializes each one when it is imported. */
 const lazy = lazyBuiltins([
   'buffer',
   'child_process',
@@ -116,13 +118,16 @@ function bundle(outdir) {
   })
 }
 
-/** The folder of a package, which is fetched if it is not there. npm checks what it gets. */
+/**
+ * Returns the folder of a package, installing the package first if necessary. npm verifies its
+ * integrity.
+ */
 function fetched(name, wanted) {
   const cache = path.join(root, '.cache', `bun-${version}`)
   const folder = path.join(cache, 'node_modules', name)
   if (!fs.existsSync(folder)) {
     fs.mkdirSync(cache, { recursive: true })
-    // Forced, because npm would refuse what does not run on this machine.
+    // Without --force, npm would reject a package that is built for another platform.
     const options = ['--force', '--no-audit', '--no-fund', '--loglevel=error', `--prefix=${cache}`]
     execFileSync('npm', ['install', ...options, `${name}@${wanted}`], { stdio: ['ignore', 2, 2] })
   }
@@ -150,7 +155,7 @@ function thisMachine() {
   return `${process.platform.replace('win32', 'windows')}-${process.arch}${isMusl ? '-musl' : ''}`
 }
 
-/** Compiles the bundles into `outfile`. `orders` are files of order.mjs. */
+/** Compiles the bundles into `outfile`. `orders` are the bytecode order files from `codeOrders`. */
 function compile(target, { bundles, outfile, orders = [] }) {
   const settings = [
     ...[
@@ -161,11 +166,13 @@ function compile(target, { bundles, outfile, orders = [] }) {
       '--external=etcd3',
       '--external=vitest',
     ],
-    // The form of the file; the program in it is that of --compile-executable-path.
+    // This sets only the file format. The embedded runtime comes from --compile-executable-path.
     `--target=bun-${target}`,
-    // A short command is over before compiled code pays; executable.ts changes it for others.
+    // A short command exits before JIT compilation pays off. The executable changes this policy for
+    // long-running commands.
     '--compile-jit-policy=100',
-    // Files in the folder where somebody types a command are not about this program.
+    // Ignore .env and bunfig.toml in the user's working directory, since they belong to other
+    // programs.
     ...['--no-compile-autoload-dotenv', '--no-compile-autoload-bunfig'],
     `--compile-executable-path=${compiler(target)}`,
     ...orders.map((file) => `--bytecode-order=${file}`),
@@ -173,7 +180,7 @@ function compile(target, { bundles, outfile, orders = [] }) {
   const start = path.join(bundles, 'executable.mjs')
   const args = ['build', ...settings, `--outfile=${outfile}`, start]
   execFileSync(compiler(thisMachine()), args, { stdio: ['ignore', 'ignore', 'inherit'] })
-  // bun adds .exe where Windows wants it.
+  // bun appends .exe for Windows targets.
   if (!fs.existsSync(outfile)) fs.renameSync(`${outfile}.exe`, outfile)
 }
 
@@ -202,7 +209,8 @@ try {
   await writeLicenses(path.join(root, 'dist/bin/LICENSES.txt'))
   const first = path.join(bundles, 'first')
   compile(thisMachine(), { bundles, outfile: first })
-  // What this machine uses is what the others use: functions are known by what they say.
+  // The order recorded on this machine is valid for every target, because bun identifies functions
+  // by their source text.
   const orders = await codeOrders(first, bundles)
   for (const target of targets) publish(target, { bundles, orders })
 } finally {

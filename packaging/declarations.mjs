@@ -1,14 +1,14 @@
-// declarations.mjs: dist/types/, what TypeScript reads of the package. tsc writes a declaration for
-// every source; kept are those that the doors lead to, so that they compile wherever the package is
-// used, with `skipLibCheck: false`, too:
+// This module generates the package's type declarations in dist/types/. tsc emits a declaration for
+// every source file, and only those reachable from the entry points are kept. They are then
+// adjusted to compile in any consuming project, even with `skipLibCheck: false`:
 //
-//   - codecs go but for their name, because their types are of a package that is bundled and so not
-//     installed;
-//   - what the user may have or not (etcd3, @types/node) is imported under `@ts-ignore`, and is
-//     `any` where it is missing.
+//   - Protobuf codecs are reduced to a minimal interface, because their types come from a package
+//     that is bundled and therefore not installed.
+//   - Optional packages (etcd3, @types/node) are imported under `@ts-ignore`, so their types become
+//     `any` if they are missing.
 //
-// The folder is CommonJS, which both kinds of modules can import. A door has a .d.mts beside its
-// .d.ts for those that use import, with the same classes in it.
+// The folder is marked as CommonJS, which both module systems can import. Each entry point also has
+// a .d.mts file for `import`, which re-exports the same classes as its .d.ts file.
 import { spawnSync } from 'node:child_process'
 import fs from 'node:fs'
 import path from 'node:path'
@@ -20,7 +20,7 @@ export function writeDeclarations({ root, outdir }) {
   declareAll(root, all)
   fs.rmSync(outdir, { recursive: true, force: true })
   const entryFiles = Object.values(entryPoints).map(({ source }) => declarationOf(source))
-  // The set grows while it is walked.
+  // The loop also visits the entries that it adds to the set.
   const needed = new Set(entryFiles)
   for (const name of needed) {
     const text = selfContained(fs.readFileSync(path.join(all, name), 'utf8'))
@@ -46,7 +46,7 @@ function write(file, text) {
   fs.writeFileSync(file, text)
 }
 
-/** Types are not checked here: `npm run check` does that. */
+/** Emits the declarations without type checking, which `npm run check` does. */
 function declareAll(root, outDir) {
   const tsc = path.join(root, 'node_modules', 'typescript', 'bin', 'tsc')
   const sources = Object.values(entryPoints).map(({ source }) => path.join(root, source))
@@ -61,7 +61,7 @@ function declareAll(root, outDir) {
   if (status !== 0) throw new Error('the declarations of the package could not be written')
 }
 
-/** What the types of calls are told by. */
+/** The minimal codec interface from which the types of RPC calls are inferred. */
 const codec = `export interface MessageFns<T> {
     fromPartial(object: DeepPartial<T>): T;
 }

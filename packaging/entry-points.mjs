@@ -1,18 +1,22 @@
-// entry-points.mjs: what programs import from the package. A door is one line in the table below
-// and one entry in the exports of package.json; its types are made by declarations.mjs.
+// This module lists and builds the entry points that programs import from the package. Each needs a
+// line in `entryPoints` and an entry in the `exports` of package.json. `writeDeclarations`
+// generates their types.
 //
 //   index.ts     ──►  dist/index.js   for import     dist/types/index.d.mts
 //                     dist/index.cjs  for require()  dist/types/index.d.ts
 //
-// A door that imports another one loads that file instead of taking in its code, so that classes
-// and running servers are there once, however a program comes to them.
+// An entry point that imports another one loads that file instead of bundling its code. Classes and
+// running servers therefore exist only once, whichever entry point a program uses.
 //
-// Lines are short: when a program does not catch an error, Node prints the line that threw it.
+// The output has short lines, because Node prints the source line of an uncaught error.
 import path from 'node:path'
 import { build } from 'esbuild'
 import { root } from './options.mjs'
 
-/** Source by name. `importOnly`: require() of it could not work. */
+/**
+ * The source file of each entry point, by name. `importOnly` marks one that cannot be loaded with
+ * `require()`.
+ */
 export const entryPoints = {
   index: { source: 'src/sdk/index.ts' },
   client: { source: 'src/sdk/client/client.ts' },
@@ -22,10 +26,16 @@ export const entryPoints = {
   'node-test': { source: 'src/sdk/test-server/node-test.ts' },
 }
 
-/** Runs the server of the library in a thread of its own; both forms of the library load it. */
+/**
+ * The worker that runs the test server in its own thread. Both the ESM and the CommonJS build load
+ * it.
+ */
 const worker = 'src/sdk/test-server/worker.ts'
 
-/** Packages that the user has to have: a client for the library, the test runner of a test. */
+/**
+ * An esbuild plugin that excludes the packages that the user installs: the etcd3 client and the
+ * test runner.
+ */
 export const peerDependenciesExternal = {
   name: 'users-packages',
   setup(context) {
@@ -46,7 +56,10 @@ const otherEntryPointsExternal = (extension) => ({
   },
 })
 
-/** Builds all doors into `outdir`. `esm` and `cjs` are the options of esbuild for either form. */
+/**
+ * Builds all entry points into `outdir`. `esm` and `cjs` are the esbuild options for the two module
+ * formats.
+ */
 export async function buildEntryPoints({ outdir, esm, cjs }) {
   const buildOne = (name, source, [extension, options]) =>
     build({

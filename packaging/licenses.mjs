@@ -1,13 +1,13 @@
-// licenses.mjs: the licenses of what the bundles take in from other packages. Each of these asks
-// for its text and its copyright line to go along with every copy, and minifying drops both, so
-// the package has them in dist/LICENSES.txt. Prints them when it is run.
+// This module collects the licenses of the third-party packages in the bundles. Those licenses
+// require their text and copyright notice to accompany every copy, and minification removes both,
+// so the package ships them in dist/LICENSES.txt. When run as a script, it prints them.
 import fs from 'node:fs'
 import path from 'node:path'
 import { build } from 'esbuild'
 import { peerDependenciesExternal } from './entry-points.mjs'
 import { root } from './options.mjs'
 
-/** Together they reach all that is bundled. */
+/** All bundled code is reachable from these files. */
 const entryPoints = [
   ...[
     'src/cli/main.ts',
@@ -18,11 +18,14 @@ const entryPoints = [
   ...['worker', 'vitest', 'jest', 'node-test'].map((name) => `src/sdk/test-server/${name}.ts`),
 ]
 
-/** @throws Error when a package that is bundled says nothing of its license */
+/**
+ * Returns the text of dist/LICENSES.txt.
+ * @throws Error if a bundled package has no license text
+ */
 export async function licenses() {
   const folders = new Map()
   for (const file of await bundledFiles()) {
-    // Of nested packages the innermost: node_modules/a/node_modules/@b/c/index.js.
+    // For nested packages, take the innermost one: node_modules/a/node_modules/@b/c/index.js.
     const folder = /^(.*node_modules\/(?:@[^/]+\/)?[^/]+)\//.exec(file)?.[1]
     if (folder !== undefined) folders.set(folder, [...(folders.get(folder) ?? []), file])
   }
@@ -60,7 +63,10 @@ function licenseOf(folder, used) {
   return `${name} ${version}: ${license}\n\n${text}`
 }
 
-/** Comments at the beginning of files, where they say whose these are. */
+/**
+ * Returns the header comments that contain a copyright notice, for a package without a license
+ * file.
+ */
 function headsOf(texts) {
   const heads = texts.map((text) => /^(\/\/.*\n)+/.exec(text)?.[0].trim() ?? '')
   return [...new Set(heads)].filter((head) => head.includes('Copyright')).join('\n\n')

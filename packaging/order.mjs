@@ -1,7 +1,8 @@
-// order.mjs: which compiled code the commonest commands use, so that the single executable can have
-// it in one place: a start then reads few pages of the file instead of many.
+// This module records which bytecode the most common commands use, so that the single executable
+// can store that bytecode contiguously and read fewer pages at startup.
 //
-// A first executable writes this down while it talks to a server, which it is itself.
+// A preliminary build of the executable does the recording. It runs the commands against a server
+// that is also that executable.
 import { execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import path from 'node:path'
@@ -27,7 +28,10 @@ const commands = [
   'member list --write-out=table',
 ]
 
-/** Runs `executable`, which leaves its notes in `folder`. The answer is their files. */
+/**
+ * Runs each command with `executable` and returns the paths of the order files that it writes to
+ * `folder`.
+ */
 export async function codeOrders(executable, folder) {
   const env = { HOME: folder, PATH: process.env.PATH ?? '' }
   const listening = ['--listen-client-urls=http://127.0.0.1:0', '--listen-peer-urls=']

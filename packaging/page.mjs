@@ -1,5 +1,6 @@
-// page.mjs: the page of `tsctl ui` as two texts in one module, dist/page.cjs, so that the tool
-// has it wherever it runs. In the single executable it stands among the other modules.
+// This module bundles the web UI (`tsctl ui`) into two strings, its HTML and its script, so that
+// the CLI needs no separate asset files. They are stored in dist/page.cjs, or among the other
+// modules in the single executable.
 import fs from 'node:fs'
 import path from 'node:path'
 import { build } from 'esbuild'
@@ -7,7 +8,7 @@ import { root } from './options.mjs'
 
 const folder = path.join(root, 'src/cli/ui/web')
 
-/** Old enough for a browser that nobody has updated for two years. */
+/** These targets support a browser that has not been updated for two years. */
 const target = ['chrome120', 'firefox121', 'safari17']
 
 async function pageText() {
@@ -24,14 +25,14 @@ async function pageText() {
   const jsx = { jsx: 'automatic', jsxImportSource: 'preact', format: 'iife' }
   const [script, style] = await Promise.all([built('main.tsx', jsx), built('style.css')])
   const html = fs.readFileSync(path.join(folder, 'index.html'), 'utf8')
-  // A style sheet of its own would be one more request that the first picture waits for.
+  // Inline the CSS, because a separate style sheet would delay the first paint by one request.
   const sheet = `const sheet = new CSSStyleSheet()
     sheet.replaceSync(${JSON.stringify(style)})
     document.adoptedStyleSheets = [sheet]`
   return `export const page = ${JSON.stringify({ html, script: `{${sheet}}${script}` })}\n`
 }
 
-/** Puts the texts into the place of src/cli/ui/web/assets.ts. */
+/** An esbuild plugin that replaces the web UI's assets module with the bundled strings. */
 export const embeddedPage = {
   name: 'page-inside',
   setup(context) {

@@ -1,17 +1,20 @@
-// What has to be there before something else can run: packages and a build for `npm start` and
-// `npm test` on a bare clone, and what goes into the package whenever npm installs or packs this
-// folder. Plain JavaScript without imports from packages, because there may be none yet.
+// This module prepares a checkout. It installs dependencies and builds, so that `npm start` and
+// `npm test` work in a fresh clone, and it generates the package's files when npm installs or packs
+// this folder. It is plain JavaScript and imports no packages, because none may be installed yet.
 import { execFileSync } from 'node:child_process'
 import * as fs from 'node:fs'
 import path from 'node:path'
 import { root } from './options.mjs'
 
-/** Standard output is for the name of the file that `npm pack` made. */
+/**
+ * Redirects output to standard error, because `npm pack` prints the name of the tarball on standard
+ * output.
+ */
 const quietly = { stdio: ['inherit', 2, 2] }
 
 /**
- * Installs what package-lock.json names, unless the installed tree is as new as the lock, or is
- * that of another checkout: npm would empty it there.
+ * Installs the dependencies in package-lock.json. It does nothing if they are up to date, or if
+ * node_modules is a link to another checkout, which npm would empty.
  */
 export function ensureInstalled() {
   const modules = path.join(root, 'node_modules')
@@ -20,13 +23,13 @@ export function ensureInstalled() {
   const lock = path.join(root, 'package-lock.json')
   if (fs.existsSync(marker) && fs.statSync(marker).mtimeMs >= fs.statSync(lock).mtimeMs) return
   console.error('installing packages (once) ...')
-  // No scripts: this package's own would build what the caller is about to build. Not global, which
-  // `npm install --global` with a git URL would otherwise hand down to here.
+  // --ignore-scripts keeps this package's own scripts from building what the caller is about to
+  // build. --no-global overrides the setting inherited from `npm install --global` with a git URL.
   const options = ['--ignore-scripts', '--no-global', '--no-audit', '--no-fund']
   run('npm', ['ci', ...options, '--loglevel=error'], quietly)
 }
 
-/** Builds dist/, unless it is newer than everything it is made of. */
+/** Builds dist/ unless it is newer than all of its sources. */
 export function ensureBuilt() {
   if (newest(path.join(root, 'dist')) > newestSource()) return
   console.error('building ...')
@@ -34,50 +37,53 @@ export function ensureBuilt() {
 }
 
 /**
- * The script `prepare` of package.json. npm runs it after `npm ci` and `npm install` in a checkout,
- * before it packs one, and in the clone that it makes to install from a git URL. That clone
- * it prepares twice, and without any packages for `npm install --global`.
+ * The `prepare` script of package.json. npm runs it after `npm ci` and `npm install` in a checkout,
+ * before packing, and in the temporary clone when installing from a git URL. npm prepares that
+ * clone twice, and with `npm install --global` it does so without installing the dependencies.
  */
 export async function ensurePackaged() {
   dropLinkToClone()
   ensureInstalled()
   ensureBuilt()
-  // `npm ci` sets up a checkout to work in, which needs no more than a build.
+  // `npm ci` sets up a development checkout, which needs only the build.
   if (process.env.npm_command === 'ci') return
   const licensesFile = path.join(root, 'dist/LICENSES.txt')
   if (newest(licensesFile) > newestSource()) return
   const { writeDeclarations } = await import('./declarations.mjs')
   writeDeclarations({ root, outdir: path.join(root, 'dist/types') })
   const { licenses } = await import('./licenses.mjs')
-  // The last file: its time says when all this was made.
+  // Write this file last, because its modification time marks the whole step as complete.
   fs.writeFileSync(licensesFile, await licenses())
 }
 
 /**
- * The script `prepack`. npm warns whoever installs a packed file with a script `prepare`, though it
- * never runs there. So package.json has it under another name until `postpack`.
+ * The `prepack` script. npm warns when it installs a tarball that has a `prepare` script, although
+ * the script never runs there. This function therefore renames the script in package.json until
+ * `postpack`.
  */
 export async function beginPacking() {
   await ensurePackaged()
   renameScript('prepare', 'prepared')
 }
 
+/** The `postpack` script, which restores the `prepare` script. */
 export const endPacking = () => renameScript('prepared', 'prepare')
 
 function renameScript(from, to) {
   const file = path.join(root, 'package.json')
   const { atime, mtime } = fs.statSync(file)
   const text = fs.readFileSync(file, 'utf8').replace(`"${from}": `, `"${to}": `)
-  // At no time is there half a file, nor one that asks for another build.
+  // Replace the file atomically, and keep its timestamps so that the change does not trigger a
+  // rebuild.
   fs.writeFileSync(`${file}.new`, text)
   fs.utimesSync(`${file}.new`, atime, mtime)
   fs.renameSync(`${file}.new`, file)
 }
 
 /**
- * `npm install --global` with a git URL puts a link to its clone among the global packages,
- * unpacks the package through that link, and then deletes the clone (npm 7 to 11). With a folder in
- * place of the link the package is unpacked where it belongs.
+ * Works around a bug in npm 7 to 11. `npm install --global` with a git URL links its temporary
+ * clone into the global packages, unpacks the package through that link, and then deletes the
+ * clone. Replacing the link with a folder makes npm unpack the package in the right location.
  */
 function dropLinkToClone() {
   const { _PACOTE_NO_PREPARE_: isClone, npm_config_global_prefix: prefix = '' } = process.env
@@ -100,7 +106,7 @@ export function run(command, args, options = {}) {
   execFileSync(command, args, { cwd: root, stdio: 'inherit', ...options })
 }
 
-/** Time of the newest file at or below a path, 0 when there is none. */
+/** Returns the newest modification time of any file at or under a path, or 0 if there is none. */
 function newest(at) {
   if (!fs.existsSync(at)) return 0
   const stats = fs.statSync(at)

@@ -1,7 +1,8 @@
-// root-folder.mjs: a root folder with nothing but the single executable, its other names, its
-// licenses and the libraries that it is linked with. The Dockerfile ships it.
+// This script creates a minimal root file system that contains only the single executable, its
+// aliases, its licenses and the shared libraries that it needs. The Dockerfile uses it for the
+// image.
 //
-//   node packaging/root-folder.mjs FOLDER [FILE ...]     with other files of this machine
+//   node packaging/root-folder.mjs FOLDER [FILE ...]     also copies these local files into FOLDER
 import { execFileSync } from 'node:child_process'
 import fs from 'node:fs'
 import path from 'node:path'
@@ -21,7 +22,10 @@ export function makeRootFolder(folder, files = []) {
   for (const file of [...librariesOf(executable), ...files]) copy(file, path.join(folder, file))
 }
 
-/** `libm.so.6 => /lib/x86_64-linux-gnu/libm.so.6 (0x…)`, or the loader's path alone. */
+/**
+ * Returns the shared libraries of `file`. A line from ldd is `libm.so.6 =>
+ * /lib/x86_64-linux-gnu/libm.so.6 (0x…)`, or just the path for the loader.
+ */
 function librariesOf(file) {
   const lines = execFileSync('ldd', [file], { encoding: 'utf8' }).split('\n')
   return lines.flatMap((line) => /(?:^|\s)(\/\S+) \(0x/.exec(line)?.[1] ?? [])

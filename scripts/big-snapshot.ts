@@ -1,7 +1,7 @@
-// big-snapshot.ts: makes a snapshot file as large as wanted, as a server would send it, without a
-// server: `npx tsx scripts/big-snapshot.ts FILE [MEGABYTES]` (1000 by default). The contents depend
-// on nothing but the size: values of 1 KiB, every tenth record a key written again, every fiftieth
-// a deletion, so that there is a history to count. Memory stays flat.
+// This script generates a snapshot file of any size without a server: `npx tsx
+// scripts/big-snapshot.ts FILE [MEGABYTES]` (default 1000). The contents depend only on the size.
+// Values are 1 KiB, every 10th record overwrites a key and every 50th is a deletion, so the file
+// has a history. Memory use is constant.
 import { setImmediate } from 'node:timers/promises'
 import { readDigest } from '../src/data/snapshot/digest.js'
 import { systemFiles as files } from '../src/platform/files.js'
@@ -11,11 +11,11 @@ import { bucketNames, encodeMember, encodeRevision, metaKey } from '../src/stora
 
 const valueBytes = 1024
 const recordsPerBatch = 1024
-/** Record, revision key and page share of a value of 1 KiB. */
+/** The space that one 1 KiB value takes, including its record, revision key and page overhead. */
 const bytesPerRecord = 1350
 const firstRevision = 2
 
-/** Values are pieces of it: bytes that look like chance, and cost nothing to make. */
+/** Pseudorandom bytes. Values are slices of this buffer, so they cost nothing to generate. */
 const pool = pseudorandomBytes(1 << 20)
 
 function pseudorandomBytes(size: number): Buffer {
@@ -84,13 +84,14 @@ const fixedBuckets: Readonly<Record<string, readonly Item[]>> = {
 export const writeBigSnapshot = (file: string, sizeBytes: number): Promise<void> =>
   writeRecords(file, { count: Math.ceil(sizeBytes / bytesPerRecord), recordOf })
 
+/** The contents of the `key` bucket of a generated snapshot. */
 export interface Records {
   count: number
-  /** In the order of their revisions, the first of which is 2. */
+  /** Returns the record at `index`. Records are in revision order, starting at revision 2. */
   recordOf(index: number): Item
 }
 
-/** A snapshot file with these records of keys, a million in seconds. */
+/** Writes a snapshot file with the given key records. A million records take a few seconds. */
 export async function writeRecords(file: string, keyRecords: Records): Promise<void> {
   const buckets: BucketStream[] = bucketNames.map((name) => ({
     name,

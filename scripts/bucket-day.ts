@@ -1,5 +1,5 @@
-// bucket-day.ts: what a day of `backup follow` costs in a bucket: requests, bytes sent and objects
-// left, counted on a bucket in memory and a clock that goes as fast as the work.
+// This script estimates what a day of `backup follow` costs in S3: requests, bytes uploaded and
+// objects stored. It uses an in-memory bucket and a simulated clock.
 //
 //     npx tsx scripts/bucket-day.ts --changes 2 --value-bytes 1000 --upload-every 5
 import { parseArgs } from 'node:util'
@@ -40,7 +40,7 @@ const bucket: Bucket = {
     return trackInFlight(inMemory.list(prefix))
   },
   write(name, content, options) {
-    // What is larger than a part is sent in parts, between two requests that begin and end it.
+    // A multipart upload costs one request per part, plus two to start and complete it.
     counts.PUT += content.length > partSizeBytes ? Math.ceil(content.length / partSizeBytes) + 2 : 1
     counts.sentBytes += content.length
     return trackInFlight(inMemory.write(name, content, options))

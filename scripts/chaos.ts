@@ -1,6 +1,6 @@
-// chaos.ts: three members as processes, clients that write and read, programs that take a lock.
-// All of them are killed and suspended at random, and members lose their disks; then what they
-// were told is checked.
+// This script runs a chaos test with three member processes, clients that read and write, and
+// programs that take a lock. It kills and suspends all of them at random and erases members' disks.
+// Then it checks the responses that the clients received.
 //
 //     npx tsx scripts/chaos.ts --rounds 200 --seed 1
 import { parseArgs } from 'node:util'

@@ -1,8 +1,10 @@
-// check-binary.mjs: compiles the single executable and uses it in the place of the command on
-// Node: alone in a root folder, under its other names, as a user without a home; in the root folder
-// of the image; in the tutorial, recorded runs, crashes, and clusters with real members of etcd. A
-// part of `npm run check:install`. Needs a package registry, root, and Debian's busybox-static,
-// which the image has.
+// This script builds the single executable and tests it in place of the Node CLI. It runs the
+// executable in an otherwise empty root file system, under its aliases and as a user without a home
+// directory, and in the root file system of the Docker image. It then runs the tutorial, golden,
+// crash and mixed-cluster tests with it.
+//
+// It is part of `npm run check:install`, and needs a package registry, root privileges, and
+// Debian's busybox-static, which the image contains.
 import { execFileSync } from 'node:child_process'
 import fs from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -13,7 +15,7 @@ import { makeRootFolder } from '../packaging/root-folder.mjs'
 const binaries = '/usr/local/bin'
 const tsctl = `${binaries}/tsctl`
 
-/** Command lines, and what each prints. */
+/** The commands to run in the minimal root file system, each with its expected output. */
 const alone = [
   [[tsctl, 'run', '--', tsctl, 'put', 'greeting', 'hello'], /^OK\n$/],
   [[`${binaries}/etcdctl`, 'version'], /^etcdctl version: /],
@@ -23,7 +25,10 @@ const alone = [
 
 const inImage = [[[tsctl, 'run', '--', '/bin/sh', '-c', `${tsctl} put a 1; pwd`], /^OK\n\/\n$/]]
 
-/** A user without a name. /proc is there, as in every container, for this one process. */
+/**
+ * Runs a command in a chroot as a user that has no name. /proc is mounted for this process only, as
+ * it would be in a container.
+ */
 const inRootFolder = `mount --rbind /proc "$0/proc" &&
   exec env -i "$(command -v chroot)" --userspec=1000:1000 "$0" "$@"`
 
@@ -42,7 +47,7 @@ function tryIn(make, tries) {
   }
 }
 
-/** Does what the Dockerfile does to make /image. */
+/** Runs the Dockerfile commands that build /image, with `folder` as the target. */
 function makeImage(folder) {
   const text = fs.readFileSync(path.join(root, 'Dockerfile'), 'utf8').replaceAll('\\\n', '')
   const commands = [...text.matchAll(/^RUN (.* \/image.*)$/gm)].map(([, command]) => command)

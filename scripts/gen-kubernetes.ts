@@ -1,21 +1,21 @@
-// gen-kubernetes.ts: writes src/data/kubernetes/gen/schema.ts, the fields of every object that
-// Kubernetes stores (`npx tsx scripts/gen-kubernetes.ts [VERSION]`). Needs Go, whose module proxy
-// has them.
+// This script generates the schema of every object that Kubernetes stores in etcd: `npx tsx
+// scripts/gen-kubernetes.ts [VERSION]`. It needs Go, and downloads the Kubernetes sources from the
+// Go module proxy.
 //
-// The numbers of fields, their names in JSON and whether an empty one is written are facts that
-// stand in the tags of Go's structs:
+// Each field's number, its JSON name and whether an empty value is omitted come from the Go struct
+// tags. For example,
 //
 //     Replicas *int32 `json:"replicas,omitempty" protobuf:"varint,1,opt,name=replicas"`
 //
-// becomes `replicas 1 ?*i`. src/data/kubernetes/schema.ts reads what is written here.
+// becomes `replicas 1 ?*i`. The Kubernetes decoder parses this notation at run time.
 import { spawnSync } from 'node:child_process'
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 
 /**
- * The newest first. Those behind it are the last ones to have kinds that older clusters still hold:
- * only what no newer release knows is taken from them.
+ * The releases to read, newest first. Each older one is the last to define some kind that older
+ * clusters still store, and only kinds that no newer release has are taken from it.
  */
 const releases = [
   process.argv[2] ?? 'latest',
@@ -26,22 +26,28 @@ const releases = [
 interface Field {
   json: string
   number: number
-  /** As in the table, with the name of a struct for its place. */
+  /**
+   * The type code as it appears in the generated table. The message number of `struct` is appended
+   * later.
+   */
   code: string
   struct: string | undefined
 }
 
 interface Package {
-  /** `k8s.io/api/apps/v1` */
+  /** The import path, such as `k8s.io/api/apps/v1`. */
   name: string
   group: string
-  /** What stands behind `type NAME`; `list` for a list that has a message of its own. */
+  /**
+   * The source text after `type NAME`, by name. `isMessage` marks a list type that has its own
+   * protobuf message.
+   */
   types: Map<string, { text: string; isMessage: boolean }>
-  /** Full names of imported packages by the names used here. */
+  /** The import paths, by the names that this package uses for them. */
   imports: Map<string, string>
 }
 
-/** Where a module's files are. */
+/** Downloads a Go module and returns its directory. */
 function moduleDir(name: string, version: string): string {
   const options = { cwd: tmpdir(), encoding: 'utf8' } as const
   const run = (...args: string[]) => spawnSync('go', args, options).stdout
@@ -50,7 +56,7 @@ function moduleDir(name: string, version: string): string {
     Version,
     Error: problem,
   } = JSON.parse(run('mod', 'download', '-json', `${name}@${version}`))
-  // An older Go than the module asks for fetches the files all the same, and reports an error.
+  // If Go is older than the module requires, it reports an error but still downloads the files.
   const dir = Dir ?? path.join(run('env', 'GOMODCACHE').trim(), `${name}@${Version}`)
   if (existsSync(dir)) return dir
   throw new Error(problem ?? `go did not fetch ${name}`)
@@ -58,7 +64,7 @@ function moduleDir(name: string, version: string): string {
 
 const apimachinery = 'k8s.io/apimachinery'
 const modules = new Map([[apimachinery, moduleDir(apimachinery, releases[0] ?? 'latest')]])
-/** Whose files are being read. */
+/** The release that is currently being read. */
 let currentRelease = ''
 
 const packages = new Map<string, Package>()
@@ -89,7 +95,7 @@ function readSource(text: string, goPackage: Package): void {
   }
 }
 
-/** Types with a JSON form of their own, and the letters that stand for them. */
+/** The types with a custom JSON encoding, and their type codes. */
 const customTypeCodes: Readonly<Record<string, string>> = {
   'k8s.io/apimachinery/pkg/apis/meta/v1.Time': 'T',
   'k8s.io/apimachinery/pkg/apis/meta/v1.MicroTime': 'M',
@@ -111,7 +117,7 @@ const basicTypeCodes: Readonly<Record<string, string>> = {
   '[]byte': 'y',
 }
 
-/** The code of a Go type, and the struct that it ends in, if it does. */
+/** Returns the type code of a Go type, and its element struct if it has one. */
 function typeCode(type: string, goPackage: Package): { code: string; struct?: string } {
   if (basicTypeCodes[type] !== undefined) return { code: basicTypeCodes[type] }
   const prefix = /^(\*|\[\]|map\[[\w.]+\])(.*)$/.exec(type)
@@ -127,14 +133,16 @@ function typeCode(type: string, goPackage: Package): { code: string; struct?: st
   const declaration = loadPackage(packagePath).types.get(name)
   if (declaration === undefined) throw new Error(`${goPackage.name}: ${type} is not declared`)
   if (declaration.text.startsWith('struct')) return { code: '', struct: fullName }
-  // A list with a message around it, so that it can stand in a map.
+  // The list is wrapped in a message so that it can be a map value.
   if (declaration.isMessage) return { code: 'x' }
   return typeCode(declaration.text.replace(/^= *| *\/\/.*/g, '').trim(), loadPackage(packagePath))
 }
 
 const messages = new Map<string, readonly Field[]>()
 
-/** Releases may differ in a struct. */
+/**
+ * Qualifies a struct name with the current release, because a struct can differ between releases.
+ */
 const messageIdOf = (struct: string): string => `${currentRelease} ${struct}`
 
 function addMessage(fullName: string): void {
@@ -159,7 +167,9 @@ function addMessage(fullName: string): void {
   }
 }
 
-/** What may be stored: structs that say their kind, lists and options apart. */
+/**
+ * Returns the kinds that can be stored: the structs that embed TypeMeta, except lists and options.
+ */
 function kindsOf({ types }: Package): string[] {
   return [...types]
     .filter(([, { text }]) => /^\s+(metav1\.)?TypeMeta\s/m.test(text))
@@ -199,7 +209,8 @@ function readRelease(version: string): void {
 for (const version of releases) readRelease(version)
 
 /**
- * Versions of an API repeat each other: messages with the same fields, all the way down, are one.
+ * Numbers the messages. API versions often repeat each other, so messages with recursively
+ * identical fields share a number.
  */
 function numberMessages(): Map<string, number> {
   let classes = new Map([...messages.keys()].map((name) => [name, 0]))

@@ -1,7 +1,7 @@
-// Writes src/protocol/etcd/gen/schema.ts from proto/: what the fields of each message are, by their
-// names. The codecs know that only as code; the JSON gateway needs it as data, and so does who
-// looks whether a request is well-formed. Run by `npm run gen`. Our
-// .proto files are regular enough to be read line by line: one declaration a line.
+// This script generates a table of the messages, fields, enums and methods in proto/. The codecs
+// contain this information only as code, but the JSON gateway and request validation need it as
+// data. `npm run gen` runs the script. It parses line by line, which works because our .proto files
+// have one declaration per line.
 import { readFileSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 
@@ -10,10 +10,10 @@ const files = ['kv', 'auth', 'rpc', 'lock', 'election']
 
 type Fields = Record<string, string>
 
-/** Full names, as in etcdserverpb.RangeRequest. */
+/** The fields of each message, by its full name, such as etcdserverpb.RangeRequest. */
 const messages = new Map<string, Fields>()
 const enums = new Map<string, Record<string, number>>()
-/** Of the same messages, in the same order. */
+/** The field numbers of each message, in the same order as its fields in `messages`. */
 const numbers = new Map<string, number[]>()
 const methods: string[][] = []
 
@@ -71,7 +71,7 @@ function parseMemberLine(line: string, scope: string): void {
   }
 }
 
-/** The name as protobuf looks it up: from the innermost scope outward. */
+/** Resolves a type name as protobuf does, from the innermost scope outward. */
 function resolveTypeName(type: string, scope: string): string {
   const parts = scope.split('.')
   for (let depth = parts.length; depth >= 0; depth--) {

@@ -1,8 +1,9 @@
-// Generates src/protocol/etcd/gen from proto/. Needs protoc on the PATH. Run by `npm run gen`; the
-// result is committed, so that nobody else needs protoc.
+// This script generates the protobuf codecs from proto/ (`npm run gen`). It needs protoc on the
+// PATH. The output is committed, so a normal build does not need protoc.
 //
-// Two settings: messages of the public API have etcd3's shape (64-bit fields as decimal strings),
-// messages of raft and the log keep 64-bit ids as bigint and, where the field says so, numbers.
+// There are two configurations. Messages of the public API have the same shape as in etcd3, with
+// 64-bit fields as decimal strings. Raft and WAL messages use bigint for 64-bit fields, or number
+// where a field is annotated accordingly.
 import { execFileSync } from 'node:child_process'
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
@@ -35,7 +36,7 @@ function generate(files: readonly string[], options: readonly string[]): void {
   ])
 }
 
-/** Names of the messages in each `oneof`. */
+/** The names of the message fields in each `oneof`. */
 const oneofFields = [
   ...readFileSync(path.join(root, 'proto/rpc.proto'), 'utf8').matchAll(/oneof \w+ \{([^}]*)\}/g),
 ].map(([, fields = '']) => [...fields.matchAll(/[A-Z]\w+ (\w+) = /g)].map(([, name]) => name))
@@ -64,12 +65,15 @@ for (const name of readdirSync(outDir)) {
 await import('./gen-schema.js')
 
 /**
- * Six changes to what ts-proto writes. Messages are read by a reader of our own. Bytes are views
- * of the input instead of copies. Absent bytes are one shared empty buffer instead of a new one
- * each. Decoders do not count how deeply messages are nested: a request of the allowed depth would
- * be too deep inside its log entry, and no member could read its log again. Of messages that
- * exclude each other the last one counts, as for every other reader of protobuf. And in raft and
- * wal messages the guards that leave out zero scalars go, because etcd writes those always.
+ * Makes six changes to the output of ts-proto:
+ *
+ * 1. Messages are decoded with our own `BinaryReader`.
+ * 2. Bytes fields are views of the input instead of copies.
+ * 3. Absent bytes fields share one empty buffer.
+ * 4. Decoders do not limit the nesting depth. A request at the maximum depth would exceed the
+ *    limit once wrapped in its log entry, and no member could then read its log.
+ * 5. The last field of a `oneof` wins, as in every other protobuf implementation.
+ * 6. Raft and WAL messages encode zero scalars, because etcd always writes them.
  */
 function patchGeneratedCode(source: string, isInternal: boolean): string {
   const depthCheckPattern =

@@ -1,5 +1,5 @@
-// manual.ts: writes docs/commands.md anew (`npm run manual`), or what it says about some commands
-// (`npm run manual -- get put`). Needs a build: the examples run.
+// This script regenerates docs/commands.md, either in full (`npm run manual`) or for some commands
+// (`npm run manual -- get put`). It needs a build, because it runs the examples.
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { commandsPage } from '../test/docs/commands.js'

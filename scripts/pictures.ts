@@ -1,6 +1,6 @@
-// pictures.ts: the pictures of the manual, taken anew from the page of `tsctl ui` in a headless
-// Chromium (`npx tsx scripts/pictures.ts`, after a build). The settings that they show are made up
-// here, the same each time.
+// This script regenerates the manual's screenshots of `tsctl ui` in headless Chromium (`npx tsx
+// scripts/pictures.ts`, after a build). The screenshots show deterministic sample data that is
+// defined here.
 import { mkdir, mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
@@ -34,7 +34,7 @@ const limits = (requests: object, memory: string): string =>
 
 const logLevels = ['debug', 'info', 'warn']
 
-/** Settings that somebody changes in the course of a day, and when: minutes after midnight. */
+/** The sample changes over the course of a day, with their times in minutes after midnight. */
 const changes: readonly (readonly [minute: number, key: string, value: string | undefined])[] = [
   ...Array.from({ length: 90 }, (_, index): [number, string, string] => {
     const service = services[(index * 5) % services.length]
@@ -62,7 +62,7 @@ async function writeSampleKeys(etcd: Etcd): Promise<void> {
   }
 }
 
-/** Every picture is of this moment. */
+/** All screenshots use the same fixed time. */
 const midnight = Date.parse('2026-12-23T00:00:00Z')
 const now = midnight + 865 * 60_000
 
@@ -76,7 +76,8 @@ const run = async (...args: string[]): Promise<void> => {
   const { code, lastError } = await tsctl.run(args, env)
   if (code !== 0) throw new Error(lastError)
 }
-// The ruler of a cluster that is years old does not begin with its first key.
+// Compact, so that the timeline does not start at the first key, as in a cluster that has run for
+// years.
 await run('compact', String(baseRevision))
 const backup = await madeBackup(home, server.endpoint)
 const sortedChanges = changes.toSorted(([a], [b]) => a - b)
@@ -112,7 +113,7 @@ for (const [name, colorScheme, fragment, readySelector] of pictures) {
   const page = await browser.newPage({ viewport, colorScheme, timezoneId: 'UTC' })
   await page.clock.setFixedTime(now)
   await page.goto(webUi.address)
-  // The tab keeps the token that the first address had.
+  // The tab keeps the token from the first URL.
   await page.goto(`${webUi.origin}/${fragment}`)
   await page.reload()
   await page.locator(readySelector).first().waitFor()

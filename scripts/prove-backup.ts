@@ -1,5 +1,6 @@
-// prove-backup.ts: holds a backup against what a cluster said while its members and the follower
-// were killed: test/data/backup/proving.ts. PATH decides which etcd it is.
+// This script runs `proveBackup`, which verifies a backup against the responses that a cluster gave
+// while its members and the backup agent were being killed. With `--program etcd`, it uses the etcd
+// on the PATH.
 //
 //     npx tsx scripts/prove-backup.ts --program etcd --writes 10000 --seed 1 --bucket
 import { mkdtemp, rm } from 'node:fs/promises'
@@ -24,7 +25,8 @@ const folder = await mkdtemp(path.join(tmpdir(), 'prove-backup-'))
 await using cluster = await startProcessCluster({ programs: [program, program, program] })
 const seed = Number(values.seed)
 const random = seededRandom(seed)
-// How many requests there are depends on the time, and the writes must not depend on that.
+// The bucket has its own random generator, because its request count depends on timing and must not
+// affect the writes.
 const bucket = values.bucket ? await startProvingBucket(seededRandom(-seed)) : undefined
 const location = bucket?.place ?? inFolder(folder)
 const { problems, ...report } = await proveBackup(cluster, {

@@ -1,5 +1,5 @@
-// prove-cache.ts: holds a live copy of keys against the store that it follows, through cuts,
-// compactions and a restore: test/sdk/client/cache-proof.ts. PATH decides which etcd it is.
+// This script verifies the client's key cache against the cluster across disconnects, compactions
+// and a restore. With `--program etcd`, it uses the etcd on the PATH.
 //
 //     npx tsx scripts/prove-cache.ts --program etcd --changes 100000 --seed 1
 import { parseArgs } from 'node:util'

@@ -1,6 +1,7 @@
-// record-backup.ts: the part of record-release.ts that records a followed backup and undo data.
-// Two `backup follow` processes, one writing to a folder and one to a bucket, follow a cluster
-// through a gap and a restore, and are then killed. It needs `weed` and `script` on PATH.
+// This module records the continuous backup and the undo data of a release's fixtures (`npm run
+// record-release`). Two `backup follow` processes, one writing to a folder and one to a bucket,
+// follow a cluster through a gap and a restore, and are then killed. It needs `weed` and `script`
+// on the PATH.
 import { execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdir, readdir, writeFile } from 'node:fs/promises'

@@ -1,11 +1,11 @@
-// record-release.ts: what a release stored and offered, as fixtures that every later version opens
-// and keeps. Run it on the commit that is released, after a build:
+// This script records the file formats, outputs and public API of a release as fixtures, with which
+// every later version must stay compatible. Run it on the release commit, after a build:
 //
 //     npm run record-release b6f996c
 //
-// It writes fixtures/released/NAME/ by using the tool as people do: a server that is stopped and
-// one that is killed, a snapshot, exports, contexts, the state of a watch, a followed backup and
-// undo data.
+// It writes fixtures/released/NAME/ by running the CLI as a user would. The fixtures include the
+// data of a stopped and of a killed server, a snapshot, exports, contexts, watch state files, a
+// continuous backup and undo data.
 import { execFile } from 'node:child_process'
 import { copyFile, mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -26,7 +26,7 @@ const dataDir = path.join(work, 'data')
 
 type Env = Record<string, string>
 
-/** What it printed; the words of a line are split at blanks. */
+/** Runs a command line, split at spaces, and returns its standard output. */
 async function tsctl(line: string, env: Env = {}): Promise<string> {
   const args = line.split(' ').map((arg) => {
     return arg === 'FILE' ? path.join(target, 'snapshot.db') : arg.replace('DIR', target)
@@ -45,11 +45,11 @@ async function collectOutputs(
   return outputs
 }
 
-/** The directory as it is now. */
+/** Archives the data directory in its current state. */
 const archiveDataDir = (to: string): Promise<unknown> =>
   promisify(execFile)('tar', ['-czf', path.join(target, to), '-C', dataDir, '.'])
 
-/** Keys that were changed, deleted, compacted and leased, a large value, a role and two users. */
+/** Creates modified, deleted, compacted and leased keys, a large value, a role and two users. */
 async function populateCluster(env: Env): Promise<void> {
   for (let index = 0; index < 12; index++) await tsctl(`put app/${index} value-${index}`, env)
   for (const value of ['second', 'third', 'fourth']) await tsctl(`put app/10 ${value}`, env)
@@ -69,7 +69,7 @@ async function populateCluster(env: Env): Promise<void> {
   await tsctl('user grant-role root root', env)
 }
 
-/** Files that commands keep for later ones. */
+/** Records the files that commands write for later commands to read. */
 async function recordFiles(env: Env): Promise<void> {
   await tsctl('snapshot save FILE', env)
   await writeFile(path.join(target, 'conf.jsonl'), await tsctl('export conf', env))
@@ -80,7 +80,7 @@ async function recordFiles(env: Env): Promise<void> {
   await tsctl(`context set prod ${prod}`, contexts)
   await tsctl('context set dev --endpoints http://127.0.0.1:2379 --read-only', contexts)
   await tsctl('context use dev', contexts)
-  // One watch ends between two changes, the other within the keys that were there at its start.
+  // One watch stops between two changes, and the other partway through its initial listing.
   await tsctl('put jobs/1 a', env)
   await tsctl('put jobs/2 b', env)
   await tsctl('watch jobs/ --prefix --initial --count 2 --state DIR/changes.state', env)
@@ -89,7 +89,7 @@ async function recordFiles(env: Env): Promise<void> {
   await tsctl('del jobs/1', env)
 }
 
-/** What the watches print when they go on, each from a copy of its state. */
+/** Resumes each watch from a copy of its state file and returns the outputs. */
 async function resumeWatches(env: Env): Promise<Record<string, string>> {
   const outputs: Record<string, string> = {}
   for (const [state, line] of [

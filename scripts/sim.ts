@@ -1,9 +1,9 @@
-// sim.ts: runs simulated clusters, one a seed, and prints those that broke a promise.
+// This script runs one simulated cluster per seed and prints the seeds that violate an invariant.
 //
-//     npm run sim -- --seed 42                one seed, with a line an event
-//     npm run sim -- --seed 42 --seeds 1000   42 to 1041, quietly
-//     npm run sim -- --mutations              breaks members on purpose, and looks who notices
-//     npm run sim -- --mutations --only vote  those with that word in their name
+//     npm run sim -- --seed 42                runs one seed and prints every event
+//     npm run sim -- --seed 42 --seeds 1000   runs seeds 42 to 1041 without the events
+//     npm run sim -- --mutations              injects bugs and checks that they are detected
+//     npm run sim -- --mutations --only vote  runs only the mutations with `vote` in their name
 import { parseArgs } from 'node:util'
 import { findMutation } from '../test/simulation/mutation.js'
 import { mutations } from '../test/simulation/mutations.js'
@@ -22,9 +22,9 @@ const first = Number(values.seed)
 const count = Number(values.seeds ?? 1)
 const print = (line: string): void => void process.stdout.write(`${line}\n`)
 
-/** A long run says now and then how far it is. */
+/** The number of seeds between progress lines. */
 const progressIntervalSeeds = 250
-/** Seeds that a mutation may need to be found. */
+/** The maximum number of seeds to try for detecting one mutation. */
 const seedsPerMutationMax = 300
 
 async function runMutations(): Promise<void> {

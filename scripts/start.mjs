@@ -1,6 +1,6 @@
-// `npm start`: the tutorial, run for real. Starts the bundled server on a free port with its data
-// in a temporary directory, types the commands of the tutorial one after the other and shows what
-// each prints, then cleans up. With --keep the server stays, and the last lines say how to use it.
+// `npm start` runs the tutorial. It starts the bundled server on a free port with a temporary data
+// directory, runs each tutorial command and shows its output, and then cleans up. With --keep, it
+// leaves the server running and prints how to use it.
 import { spawn } from 'node:child_process'
 import { mkdtempSync, rmSync } from 'node:fs'
 import os from 'node:os'
@@ -19,7 +19,7 @@ ensureBuilt()
 
 const directory = mkdtempSync(path.join(os.tmpdir(), 'tsctl-tutorial-'))
 const tsctl = path.join(root, 'bin/tsctl.js')
-/** As it can be typed here. */
+/** The command that runs tsctl from the current directory. */
 const command = `node ${path.relative(process.cwd(), tsctl) || tsctl}`
 const children = new Set()
 let endpoint = ''
@@ -89,7 +89,7 @@ async function startServer() {
 async function watchThreePuts() {
   say(`${dim('second terminal $')} tsctl watch mykey`)
   const watch = start(['watch', 'mykey'])
-  // The watch is there once it shows a change; what was changed before that does not count.
+  // The watch is established once it prints an event. These probe writes are not shown.
   for (let tries = 0; !watch.text().includes('PUT'); tries++) {
     if (tries > 100) throw new Error('the watch shows nothing')
     await quiet(['put', 'mykey', 'ready?'])
@@ -123,7 +123,7 @@ async function leaseRunsOut() {
   say(watch.text().trimEnd())
 }
 
-/** Shows a command as it is typed, runs it to its end, shows what it prints, and returns that. */
+/** Prints a command, runs it to completion, and prints and returns its output. */
 async function typed(words) {
   say(`${dim('$')} tsctl ${words}`)
   const output = await quiet(words.split(' '), { stderr: 'inherit' })
@@ -138,7 +138,7 @@ async function quiet(args, options) {
   return child.text()
 }
 
-/** A tsctl process whose standard output is collected. */
+/** Starts a tsctl process and collects its standard output. */
 function start(args, { stderr = 'pipe', detached = false } = {}) {
   const child = spawn(process.execPath, [tsctl, ...args], {
     cwd: directory,
@@ -168,7 +168,7 @@ function start(args, { stderr = 'pipe', detached = false } = {}) {
     forget() {
       output = ''
     },
-    /** Resolves with the first whole line that fits. */
+    /** Resolves with the first complete line that matches the predicate. */
     line(fits) {
       return new Promise((resolve, reject) => {
         onOutput = () => {
@@ -179,7 +179,7 @@ function start(args, { stderr = 'pipe', detached = false } = {}) {
         onOutput()
       })
     },
-    /** Resolves when a whole number of three-line events has been shown. */
+    /** Resolves when the output ends with a complete event (three lines). */
     settled() {
       return new Promise((resolve) => {
         onOutput = () => {

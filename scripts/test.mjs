@@ -1,5 +1,6 @@
-// `npm test`: types, style and every test, on a bare clone too. With arguments, as in
-// `npm test -- test/server/raft`, it passes them to vitest and skips the checks of types and style.
+// `npm test` runs the type check, the linter and all tests, and also works in a fresh clone. Given
+// arguments, as in `npm test -- test/raft`, it passes them to vitest and skips the type check and
+// the linter.
 import { ensureBuilt, ensureInstalled, run } from '../packaging/prepare.mjs'
 
 const vitestArgs = process.argv.slice(2)
@@ -10,6 +11,6 @@ try {
   if (vitestArgs.length === 0) run('npm', ['run', '--silent', 'check'])
   run('npx', ['--no-install', 'vitest', 'run', ...vitestArgs])
 } catch {
-  // What failed has said so itself.
+  // The failed command has already printed its error.
   process.exitCode = 1
 }

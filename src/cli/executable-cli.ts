@@ -1,9 +1,11 @@
-// Runs the full CLI in the single executable. The process differs from that on Node in these ways:
+// This module runs the full CLI in the single executable, which is built with Bun. The process
+// differs from one on Node in these ways:
 //
-//   - process.stdout is not used: own-output-bun.ts has its place.
-//   - Nor is process.stdin, unless somebody types: to open it takes as long as a short command.
-//   - Nothing has to be done for nohup: an ignored hang-up stays ignored.
-//   - A new title does not take the arguments out of the list of processes.
+//   - Output goes directly to the file descriptor instead of through process.stdout.
+//   - process.stdin is used only for a terminal, because opening it takes as long as a short
+//     command does.
+//   - nohup needs no special handling, because an ignored SIGHUP stays ignored.
+//   - Setting process.title does not hide the arguments from the process list.
 import fs from 'node:fs'
 import { DescriptorOutput } from '../platform/descriptor-output.js'
 import { isTerminal, ownOutput } from '../platform/own-output-bun.js'
@@ -17,21 +19,24 @@ declare const Bun: {
   readonly stdin: { stream(): ReadableStream<Uint8Array> }
 }
 
-/** A command that is not over by then is one that gains by compiled code. */
+/** A command that runs longer than this benefits from JIT compilation. */
 const jitDelayMs = 100
 
 /** Runs the command line of this process with the full CLI, and exits. */
 export async function start(fastPathResult?: Io['fastPathResult']): Promise<void> {
-  // The build says that nothing is to be compiled further than it is.
+  // The build disables further JIT compilation, so enable it for long-running commands.
   setTimeout(() => Bun.unsafe.setJITPolicy(1), jitDelayMs).unref()
-  // Under the name of etcd, by a link, it is what etcd is.
+  // When invoked through a link named etcd, run the server.
   const command = isEtcd(process.argv0) ? ['server'] : []
   const args = processArgs(hideArguments)
   if (args.some(maySpawnChild)) reserveShellDescriptors()
   endProcess(await main([...command, ...args], executableIo(fastPathResult)))
 }
 
-/** Words of commands that may run another one. A regular expression takes longer to begin with. */
+/**
+ * Arguments that indicate that the command may start a child process. A regular expression would be
+ * slower at startup.
+ */
 const spawningArgs: ReadonlySet<string> = new Set([
   'lock',
   'run',
@@ -47,15 +52,16 @@ const spawningArgs: ReadonlySet<string> = new Set([
 const maySpawnChild = (arg: string): boolean => spawningArgs.has(arg.split('=', 1)[0] ?? '')
 
 /**
- * A child gets what a shell has opened as 3 to 9: see child.ts. Our own files and sockets must not
- * be taken for that. Directories never are.
+ * Occupies the free descriptors up to 9 with a directory. A child inherits the descriptors 3 to 9
+ * that the shell opened, and our own files and sockets must not be mistaken for those. Directories
+ * are never inherited.
  */
 function reserveShellDescriptors(): void {
   if (process.platform === 'win32') return
   while (fs.openSync('/', 'r') < shellDescriptorMax);
 }
 
-/** In `9>file` not every shell takes a number of two digits. */
+/** The highest descriptor that every shell can redirect, as in `9>file`. */
 const shellDescriptorMax = 9
 
 function executableIo(fastPathResult: Io['fastPathResult']): Io {
@@ -67,7 +73,7 @@ function executableIo(fastPathResult: Io['fastPathResult']): Io {
   }
   const io = Object.defineProperties(processIo(fastPathResult), overrides)
   if (isTerminal(2)) return io
-  // Nothing that is said there may be lost when the process ends.
+  // Write synchronously, so that no message is lost when the process exits.
   const atOnceBytesMax = Number.POSITIVE_INFINITY
   const stderr = new DescriptorOutput(2, { isTTY: false, immediateBytesMax: atOnceBytesMax })
   return Object.defineProperties(io, { stderr: { value: stderr } })
@@ -75,10 +81,10 @@ function executableIo(fastPathResult: Io['fastPathResult']): Io {
 
 async function* stdinChunks(): AsyncGenerator<Uint8Array> {
   try {
-    // An iterator of the stream itself takes longer.
+    // A reader is faster than the stream's async iterator.
     const reader = Bun.stdin.stream().getReader()
     for (let next = await reader.read(); !next.done; next = await reader.read()) yield next.value
-    reader.releaseLock() // for a prompt, which then finds nothing more to read
+    reader.releaseLock() // lets a later prompt read, and find the end of the input
   } catch (error) {
     rethrowWithPath('/dev/stdin')(error)
   }
@@ -89,7 +95,7 @@ function stayAwake(): () => void {
   return () => clearInterval(timer)
 }
 
-/** Writes `title` over the arguments, where Linux reads them for the list of processes. */
+/** Overwrites the arguments with `title` in the memory from which Linux builds the process list. */
 function hideArguments(title: string): void {
   if (process.platform !== 'linux') return
   const fields = fs
@@ -104,5 +110,5 @@ function hideArguments(title: string): void {
   fs.closeSync(memory)
 }
 
-/** Of /proc/PID/stat, counted from the state: arg_start, and behind it arg_end. */
+/** The index of arg_start in /proc/PID/stat, counted from the state field. arg_end follows it. */
 const argStartField = 45

@@ -1,12 +1,12 @@
-// main.ts: one run of tsctl. Finds the command in the table, builds its context, runs it, and is
-// the only place where an error becomes text and an exit code:
+// This module runs one invocation of tsctl: it finds the command, builds its context and runs it.
+// It is the only place where an error becomes a message and an exit code:
 //
-//   0  done, or help               4  a value that is known and not supported
-//   1  an error                    5  interrupted, or no snapshot saved
-//   2  no connection               6  input or output
-//   3  bad txn or watch input    128  words that make no sense
+//   0  success, or help            4  unsupported value
+//   1  general error               5  interrupted, or no snapshot saved
+//   2  no connection               6  I/O error
+//   3  bad txn or watch input    128  invalid arguments
 //
-// An error class carries its code as `exitCode`; an error without one is a 1.
+// An error carries its code as `exitCode`; errors without one exit with 1.
 import { fstatSync } from 'node:fs'
 import { constants } from 'node:os'
 import { Readable } from 'node:stream'
@@ -44,10 +44,16 @@ import {
 
 export type { Io } from './framework/command-run.js'
 
-/** What standard error may hold back for a reader that has stopped reading; a server goes on. */
+/**
+ * The most that is buffered for standard error if its reader stalls. Further messages are dropped,
+ * so that a server keeps running.
+ */
 const stderrBufferBytesMax = 1024 * 1024
 
-/** Whether this process has caught a signal. It then waits for no terminal that takes nothing. */
+/**
+ * Whether this process has caught a signal. If so, it does not wait indefinitely for a stalled
+ * terminal.
+ */
 let isInterrupted = false
 
 const flushTimeoutMs = 1000
@@ -55,7 +61,7 @@ const flushTimeoutMs = 1000
 const flushTimeout = ({ clock }: Io): Promise<void> =>
   new Promise((resolve) => clock.after(flushTimeoutMs, resolve).hold?.())
 
-/** Runs one command line; the answer is the exit code. All output is with its reader by then. */
+/** Runs one command line and returns the exit code, after flushing standard output. */
 export async function main(argv: readonly string[], io: Io): Promise<number> {
   const warn = (text: string): void => {
     const { stderr } = io
@@ -64,7 +70,7 @@ export async function main(argv: readonly string[], io: Io): Promise<number> {
   const output: OutputState = { writer: createOutputWriter(io.stdout), warn, isDebug: false }
   const flush = async (): Promise<void> => {
     const { writer } = output
-    // A pager is closed by whoever reads.
+    // Always wait for a pager, which the user closes.
     const hasFlushTimeout = isInterrupted && output.isPaged !== true
     await (hasFlushTimeout ? Promise.race([writer.flush(), flushTimeout(io)]) : writer.flush())
   }
@@ -75,7 +81,8 @@ export async function main(argv: readonly string[], io: Io): Promise<number> {
     return 0
   } catch (thrown) {
     const error = findGuardError(thrown) ?? thrown
-    // A reader that has seen enough ends the command, whatever that made of it: no failure.
+    // If the reader closed the pipe (`| head`), exit successfully, whatever error that caused in
+    // the command.
     if (error instanceof OutputClosed || output.writer.isReaderGone()) {
       if (output.isPaged) await flush()
       return 0
@@ -152,15 +159,18 @@ async function runCommandLine(
   }
 }
 
-/** For a person; loaded when there is something to explain. */
+/** Returns a human-readable explanation of an error. The code is loaded lazily. */
 async function tryExplainError(error: unknown, context: CommandContext): Promise<string> {
   if (!(error instanceof Error) || error instanceof UsageError) return ''
   const { explainError } = await import('./framework/explain-error.js')
-  // What goes wrong here must not hide the error that it is about.
+  // A failure here must not hide the original error.
   return explainError(error, context).catch(() => '')
 }
 
-/** The flags that the command declares, given or by default, without the global ones. */
+/**
+ * Returns the values of the command's own flags, with defaults applied and without the global
+ * flags.
+ */
 function localFlags(
   { declaredFlags }: ResolvedCommand,
   values: Readonly<Record<string, unknown>>,
@@ -183,19 +193,19 @@ async function formatError(
   }
   const message = formatFileError(error) ?? (error instanceof Error ? error.message : String(error))
   const line = message === '' ? '' : `Error: ${message}\n`
-  // Scripts read etcdctl's words in the last line. To a person they say nothing that the cause
-  // does not, and hide it.
+  // Scripts expect etcdctl's message on the last line. On a terminal, it would only distract from
+  // the explanation, so it is omitted.
   if (isInteractive && explanation !== '' && !isDebug && etcdctlErrorPattern.test(message)) {
     return `Error: ${explanation}`
   }
   return `${isDebug ? formatCauseChain(error) : formatHint(error)}${explanation}${line}`
 }
 
-/** Errors of a call or of the connection, as they come from the server or from Go's client. */
+/** Matches RPC and connection errors in the wording of the etcd server or Go's client. */
 const etcdctlErrorPattern =
   /^(etcd(server|client): |rpc error: |context (deadline|canceled)|tls: |x509: |open |KeyFile ).*$/
 
-/** The whole way down to the first cause, for --debug. */
+/** Formats the stack traces of an error and all its causes, for --debug. */
 function formatCauseChain(error: unknown): string {
   let text = ''
   for (let next = error; next instanceof Error; next = next.cause) {
@@ -204,7 +214,10 @@ function formatCauseChain(error: unknown): string {
   return text
 }
 
-/** A context that forbids something says so itself, whatever a command makes of it. */
+/**
+ * Finds a `GuardError` in the chain of causes. It is reported directly, even if the command wrapped
+ * it.
+ */
 function findGuardError(error: unknown): Error | undefined {
   let next = error instanceof Error ? error : undefined
   while (next !== undefined && next.name !== 'GuardError') next = causeOf(next)
@@ -214,7 +227,7 @@ function findGuardError(error: unknown): Error | undefined {
 const causeOf = (error: unknown): Error | undefined =>
   error instanceof Error && error.cause instanceof Error ? error.cause : undefined
 
-/** What an error says for a person beside its message. */
+/** Returns the error's `hint` as a line, or '' if it has none. */
 const formatHint = (error: unknown): string =>
   isObject(error) && typeof error.hint === 'string' ? `${error.hint}\n` : ''
 
@@ -226,8 +239,8 @@ function exitCode(error: unknown): number {
 }
 
 /**
- * The words that this process was started with, byte for byte. `show` replaces them in the list of
- * processes where one may be a password.
+ * Returns the arguments of this process with their exact bytes. If they may contain a password,
+ * calls `replaceTitle` to hide them from the process list.
  */
 export function processArgs(replaceTitle = setTitle): readonly string[] {
   const args = recoverRawArgs(process.argv.slice(2))
@@ -240,7 +253,7 @@ function setTitle(title: string): void {
   process.title = title
 }
 
-/** Ends this process after main(), when standard error, too, has what was written to it. */
+/** Exits the process once standard error is flushed. Call it after `main()`. */
 export function endProcess(code: number): void {
   const exit = (): void => process.exit(code)
   const isWriting = isStderrOpen && process.stderr.writableLength > 0
@@ -251,7 +264,10 @@ export function endProcess(code: number): void {
 
 const ignore = (): void => undefined
 
-/** A signal that comes again so soon is the same one: `timeout` sends it twice. */
+/**
+ * A signal that repeats within this time is treated as a duplicate, because `timeout` sends it
+ * twice.
+ */
 const duplicateSignalMs = 200
 
 function listenForInterrupts(listener: (signal: Interrupt) => void): () => void {
@@ -265,17 +281,18 @@ const interruptSignals = ['SIGINT', 'SIGTERM'] as const
 
 let isStderrOpen = false
 
-/** Opening it takes time that a command without a word to say there should not pay. */
+/** Opens standard error lazily, so that commands that do not write to it avoid the startup cost. */
 function openStderr(): NodeJS.WriteStream {
-  // When nobody reads standard error any more, nobody needs to be told.
+  // If standard error is closed, there is nowhere to report that.
   if (!isStderrOpen) process.stderr.on('error', () => undefined)
   isStderrOpen = true
   return setNonBlocking(process.stderr)
 }
 
 /**
- * Node waits for a terminal at each write, and with it all that goes on: a Ctrl-S would let a lease
- * run out and hold back signals. The handle has no public name; without it things stay as they are.
+ * Makes writes to a terminal non-blocking. Node blocks the whole process on them, so Ctrl-S would
+ * let leases expire and delay signals. `_handle` is private to Node; if it is missing, the stream
+ * is left unchanged.
  */
 function setNonBlocking<T extends NodeJS.WriteStream>(stream: T): T {
   const { _handle: handle } = stream as { _handle?: { setBlocking?(isBlocking: boolean): void } }
@@ -283,7 +300,10 @@ function setNonBlocking<T extends NodeJS.WriteStream>(stream: T): T {
   return stream
 }
 
-/** Neither Node nor Bun reads from one: to Node it is an empty input. */
+/**
+ * Returns whether standard input is a directory. Neither Node nor Bun can read one, and Node treats
+ * it as empty input.
+ */
 export const isStdinDirectory = (): boolean => fstatSync(0).isDirectory()
 
 function openStdin(): Io['stdin'] {
@@ -298,7 +318,10 @@ function openStdin(): Io['stdin'] {
 
 let fileOutput: OutputStream | undefined
 
-/** Of a file on a full disk, Node's own stream takes a write for done that was done in part. */
+/**
+ * Opens standard output. A regular file is written directly, because Node's stream reports a
+ * partial write to a full disk as a success.
+ */
 function openStdout(): OutputStream {
   const stream: OutputStream = process.stdout
   if (stream instanceof DescriptorOutput || !fstatSync(1).isFile())
@@ -310,18 +333,24 @@ function openStdout(): OutputStream {
   return fileOutput
 }
 
-/** One file, pipe or terminal; and the log of a container, whose main process has the number 1. */
+/**
+ * Returns whether standard output and standard error are the same file, pipe or terminal. This is
+ * also assumed for PID 1, because a container's log merges them.
+ */
 function isOneOutput(): boolean {
   if (process.pid === 1) return true
   try {
     const [stdout, stderr] = [fstatSync(1), fstatSync(2)]
     return stdout.dev === stderr.dev && stdout.ino === stderr.ino
   } catch {
-    return false // one of them is closed
+    return false // one of the streams is closed
   }
 }
 
-/** The first process of a container gets only the signals that it listens to. */
+/**
+ * Installs handlers that exit on a signal, because PID 1 in a container receives only the signals
+ * that it handles.
+ */
 function exitOnSignals(): void {
   for (const signal of ['SIGHUP', ...interruptSignals] as const) {
     process.on(signal, () => {
@@ -330,7 +359,7 @@ function exitOnSignals(): void {
   }
 }
 
-/** The process that this code runs in. Its streams are opened when they are asked for. */
+/** Returns the `Io` of the current process. Its streams are opened lazily. */
 export function processIo(fastPathResult?: Io['fastPathResult']): Io {
   if (process.pid === 1) exitOnSignals()
   return {
@@ -370,8 +399,8 @@ export function processIo(fastPathResult?: Io['fastPathResult']): Io {
     },
     stayAwake() {
       const timer = setInterval(() => undefined, 2 ** 30)
-      // Node takes back what nohup says, that a hang-up should be ignored. Where no stream is a
-      // terminal there is none to hang up, as behind nohup.
+      // Node resets the ignored SIGHUP that nohup sets up. Ignore it again if no stream is a
+      // terminal, as is the case under nohup.
       const hasTerminal = [0, 1, 2].some((stream) => isatty(stream))
       if (!hasTerminal) process.on('SIGHUP', ignore)
       return () => {

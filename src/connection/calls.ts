@@ -1,5 +1,6 @@
-// calls.ts: how a connection sends one call: what travels beside it, how often it is tried, when
-// its time is over and what its failure is called. Everything above deals in paths and bytes.
+// This module sends the RPCs of a connection. It adds metadata and the auth token, applies
+// deadlines and retries, and converts errors. Its callers deal only in method paths and encoded
+// messages.
 
 import type { Clock } from '../platform/clock.js'
 import { allowManyListeners } from '../platform/listener-limit.js'
@@ -18,51 +19,57 @@ import {
 import { pause, withRetry } from './retry.js'
 import type { User } from './token.js'
 
+/** Options for one RPC on a `Connection`. */
 export interface CallOptions {
-  /** Sent beside the connection's own metadata; names in lower case. */
+  /** gRPC metadata to send in addition to the connection's own. Names must be lowercase. */
   metadata?: Readonly<Record<string, string>>
-  /** From now, retries and waiting for a connection included. Absent: no end; 0: over already. */
+  /**
+   * The time limit in milliseconds from now, including retries and waiting for a connection. If it
+   * is absent there is no limit; 0 means already expired.
+   */
   deadlineMs?: number | undefined
   signal?: AbortSignal | undefined
-  /** Refuses a larger answer at its first bytes; absent: as large as the connection takes. */
+  /** Rejects a larger response as soon as its size is known. Defaults to the connection's limit. */
   receiveMaxBytes?: number | undefined
-  /** Of a write that does no harm when it is done twice: it is then sent again like a read. */
+  /** Marks a write as idempotent, so that it is retried like a read. */
   isRepeatable?: boolean | undefined
 }
 
 export interface CallDeps {
-  /** undefined: no endpoint is one that can be dialled; `problems` says why. */
+  /** Undefined if no endpoint is a valid address; `problems` then gives the reasons. */
   channel: Channel | undefined
   problems: readonly string[]
   endpointCount: number
   clock: Clock
   random: Random
   signal: AbortSignal | undefined
-  /** A ready-made token; there is then no user. */
+  /** An existing auth token, which is used instead of `user`. */
   token: string | undefined
   user: User | undefined
   sharedLogin: SharedLogin | undefined
-  /** Bounds one authentication; 0: no bound. */
+  /** The timeout of one authentication, or 0 for none. */
   dialTimeoutMs: number
 }
 
 /**
- * What a call does, and so whether it may reach a server twice. A read may; a repeatable write,
- * too; a write never. A local job never, either, and the member does it without a leader.
+ * The effect of a call, which determines whether it may reach a server twice. A `read` and a
+ * `repeatable` (idempotent) write may; a `write` may not. A `local` call may not either, and the
+ * member executes it without a leader.
  */
 export type CallEffect = 'read' | 'repeatable' | 'write' | 'local'
 
 interface StreamOptions {
   deadlineMs?: number | undefined
   signal?: AbortSignal | undefined
-  /** The server ends the stream when the cluster has no leader. */
+  /** Makes the server end the stream when the cluster has no leader. */
   needsLeader?: boolean
-  /** Ends the stream at a larger message. */
+  /** Fails the stream if a message is larger than this. */
   receiveMaxBytes?: number
-  /** As in the transport's options. */
+  /** Buffers that the transport may reuse for incoming messages. */
   spare?: Buffer[]
 }
 
+/** Sends encoded RPCs over a connection, handling authentication, deadlines and retries. */
 export interface Calls {
   unary(
     path: string,
@@ -70,19 +77,31 @@ export interface Calls {
     effect: CallEffect,
     options?: CallOptions,
   ): Promise<Buffer>
-  /** A stream's errors are as the transport throws them: who resumes it must tell them apart. */
+  /**
+   * Opens a stream. Its errors are not converted, because callers that resume streams need to
+   * distinguish them.
+   */
   stream(path: string, options?: StreamOptions): ClientStream
-  /** Gets a token for the user; nothing without one. */
+  /** Obtains a token for the user. Does nothing if there is no user. */
   login(): Promise<void>
-  /** After a failure: true if it was about who calls, and will not come again. */
+  /**
+   * Handles an authentication error by logging in again. Returns true if the failed call can now be
+   * retried.
+   */
   renewToken(error: unknown): Promise<boolean>
-  /** The server in use cannot serve; later calls go to another, if there is one. */
+  /**
+   * Sends later calls to another endpoint, if there is one, because the current server cannot serve
+   * them.
+   */
   switchAddress(): void
-  /** The error to show for one that the transport threw. */
+  /** Converts a transport error into the error to report. */
   convertError(error: unknown, options?: CallOptions): unknown
-  /** Aborted with the caller's own signal, and when the connection ends: for loops and pauses. */
+  /**
+   * Returns a signal, for loops and delays, that is aborted when `callerSignal` is aborted or the
+   * connection closes.
+   */
   signal(callerSignal?: AbortSignal): AbortSignal
-  /** Ends every call, and all that goes on between calls. */
+  /** Cancels all calls and any delays between them. */
   close(): void
   readonly clock: Clock
   readonly random: Random
@@ -93,8 +112,9 @@ export function createCalls(deps: CallDeps): Calls {
 }
 
 /**
- * How long the first copy of a repeatable write may take; each next one has twice the time. What a
- * member passes on to a leader that dies or hangs is lost, and etcd says so after seven seconds.
+ * The timeout of the first attempt of an idempotent write; it doubles with each retry. A request
+ * that a member forwards to a dead or hung leader is lost, and etcd takes seven seconds to report
+ * that.
  */
 const firstAttemptTimeoutMs = 2000
 
@@ -104,20 +124,26 @@ interface Login {
 }
 
 /**
- * Of connections to one cluster as one user. A server takes long to check a password, and all
- * members know its tokens.
+ * Lets connections to one cluster as the same user share a login. Checking a password is slow, and
+ * all members accept the same token.
  */
 export interface SharedLogin {
   last?: Login
 }
 
-/** After a restore a cluster may wait for the revision of an older token, and never refuse it. */
+/**
+ * Only recent tokens are shared: after a restore, a cluster may wait forever for an older token's
+ * revision instead of rejecting it.
+ */
 const maxSharedLoginAgeMs = 10_000
 
-/** Another connection may log in at a silent member, and wait for it as long as it likes. */
+/**
+ * How long to wait for another connection's login, which may be stuck on an unresponsive member
+ * indefinitely.
+ */
 const sharedLoginWaitMs = 500
 
-/** A member that knows of no leader refuses the call, and ends the stream. */
+/** With this metadata, a member that has no leader rejects the call or ends the stream. */
 const requireLeaderMetadata = { hasleader: 'true' }
 
 class Caller implements Calls {
@@ -125,7 +151,7 @@ class Caller implements Calls {
   readonly random: Random
   readonly #deps: CallDeps
   #token: string | undefined
-  /** Where the token is from. */
+  /** The login that produced `#token`. */
   #login: Login | undefined
   #pendingLogin: Promise<void> | undefined
   readonly #closeController = new AbortController()
@@ -135,7 +161,7 @@ class Caller implements Calls {
     this.random = deps.random
     this.#deps = deps
     this.#token = deps.token
-    allowManyListeners(this.#closeController.signal) // as many as there are watches and pauses
+    allowManyListeners(this.#closeController.signal) // Every watch and delay adds a listener.
     deps.signal?.addEventListener('abort', this.#forwardAbort)
     if (deps.signal?.aborted) this.#forwardAbort()
   }
@@ -153,9 +179,10 @@ class Caller implements Calls {
   }
 
   /**
-   * For the transport, where a closed channel ends its calls by itself: a signal that thousands of
-   * calls listen to would be slow, for each looks through all the listeners, and one that each is
-   * put together with would remember them all.
+   * Returns the signal for the transport. It omits the connection's own signal, since closing the
+   * channel cancels its calls anyway. Sharing that signal among thousands of calls would be slow,
+   * because adding a listener scans all others, and a signal retains every signal that is derived
+   * from it.
    */
   #transportSignal(callerSignal: AbortSignal | undefined): { signal?: AbortSignal } {
     const { signal } = this.#deps
@@ -215,7 +242,7 @@ class Caller implements Calls {
     return this.#channel().stream(path, {
       ...rest,
       metadata: this.#metadata(needsLeader ? requireLeaderMetadata : undefined),
-      // All that etcd streams is read, or a lease that is renewed.
+      // All of etcd's streams either read or renew a lease, so they are safe to repeat.
       isRepeatable: true,
       ...this.#transportSignal(signal),
       ...this.#timeLeft(this.#deadline(deadlineMs)),
@@ -228,7 +255,7 @@ class Caller implements Calls {
     const { sharedLogin = {} } = this.#deps
     const lastLogin = sharedLogin.last
     const nowMs = this.clock.now()
-    // The one that this connection went by is over.
+    // Reuse a recent login of another connection, but not our own, whose token was rejected.
     if (
       lastLogin !== undefined &&
       lastLogin !== this.#login &&
@@ -243,7 +270,9 @@ class Caller implements Calls {
     this.#token = await this.#login.token
   }
 
-  /** Of the login of another connection; undefined where there is none in time. */
+  /**
+   * Returns the token of another connection's login, or undefined if it fails or takes too long.
+   */
   async #waitForSharedToken({ token }: Login): Promise<string | undefined> {
     const timerController = new AbortController()
     const timeout = pause(this, sharedLoginWaitMs, { signal: this.signal(timerController.signal) })
@@ -279,10 +308,10 @@ class Caller implements Calls {
 
   readonly renewToken = async (error: unknown): Promise<boolean> => {
     if (!isTokenRejected(error)) return false
-    // A client certificate is looked at anew with each call. When users or roles were edited
-    // between that and the log, nothing was done, and the next call is judged by the new ones.
+    // A client certificate is checked on every call. If users or roles changed between that check
+    // and the Raft log, the call had no effect, and a retry is checked against the new ones.
     if (this.#deps.user === undefined) return this.#token === undefined && isAuthOldRevision(error)
-    // Calls that fail together wait for one new token together.
+    // Calls that fail at the same time share one login.
     this.#pendingLogin ??= this.login().finally(() => {
       this.#pendingLogin = undefined
     })

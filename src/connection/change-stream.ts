@@ -1,6 +1,6 @@
-// change-stream.ts: watches of all keys side by side on one stream, for whoever keeps account of
-// every revision. Other than a watch (watch-stream.ts) it does not outlive its connection: the
-// next one may lead to a cluster with another history, and only the caller can tell.
+// This module runs several watches of all keys on one gRPC stream, for callers such as the backup
+// agent that must account for every revision. Unlike `Connection.watch`, it does not reconnect: the
+// next connection may reach a cluster with a different history, which only the caller can detect.
 import { WatchRequest, type WatchResponse } from '../protocol/etcd/gen/rpc.js'
 import { type ParsedWatchResponse, parseWatchResponse } from '../protocol/etcd/watch-response.js'
 import { RpcError, Status } from '../protocol/grpc/status.js'
@@ -11,25 +11,26 @@ import { openEnd } from './key-range.js'
 export interface ChangeStreamOptions {
   signal?: AbortSignal | undefined
   /**
-   * Large answers come in fragments. Without it they are refused above answerMaxBytes: etcd takes
-   * a time that grows with the square of their number to cut an answer with very many events.
+   * Lets the server split large responses into fragments. Otherwise responses above
+   * `answerMaxBytes` are rejected. Use it only when needed, because etcd's fragmenting takes
+   * quadratic time in the number of events.
    */
   isFragmented: boolean
   answerMaxBytes: number
 }
 
 export interface ChangeStream {
-  /** Begins a watch from a revision on. IDs are the caller's, from 1 on. */
+  /** Starts a watch at revision `from`. The caller chooses the IDs, starting at 1. */
   watch(id: number, from: number): void
   cancel(id: number): void
   /**
-   * Those of all watches. Throws when the stream breaks or a watch is refused; CompactedError when
-   * it begins with a revision that is gone.
+   * Yields the responses of all watches. Throws if the stream breaks or a watch is rejected, with a
+   * CompactedError if its start revision has been compacted.
    */
   answers(): AsyncGenerator<ParsedWatchResponse, void, undefined>
 }
 
-/** An answer was larger than the caller takes at once. */
+/** Thrown when an unfragmented response exceeds `answerMaxBytes`. */
 export class LargeAnswerError extends Error {
   override readonly name = 'LargeAnswerError'
 }
@@ -41,7 +42,8 @@ export function openChangeStream(
   const limit = isFragmented ? {} : { receiveMaxBytes: answerMaxBytes }
   const stream = calls.stream('/etcdserverpb.Watch/Watch', { signal, needsLeader: true, ...limit })
   const send = (request: Parameters<typeof WatchRequest.fromPartial>[0]): void => {
-    // Not awaited: it resolves when there is room, and a failure shows in the answers.
+    // The write is not awaited: it only waits for buffer space, and a failure surfaces in the
+    // responses.
     stream.write(WatchRequest.encode(WatchRequest.fromPartial(request)).finish()).catch(() => {})
   }
   return {
@@ -63,7 +65,8 @@ export function openChangeStream(
         if (!isFragmented && error instanceof RpcError && error.code === Status.resourceExhausted) {
           throw new LargeAnswerError('an answer is too large', { cause: error })
         }
-        // Another member may serve, and another token may do.
+        // Prepare for the caller's next stream, which may succeed with another member or a new
+        // token.
         calls.switchAddress()
         await calls.renewToken(error)
         throw calls.convertError(error, { signal })
@@ -74,7 +77,10 @@ export function openChangeStream(
   }
 }
 
-/** An end that was asked for has no reason. */
+/**
+ * Throws if the server canceled a watch. A cancellation that the client requested has no reason and
+ * is ignored.
+ */
 function throwIfCanceled(response: WatchResponse): void {
   const { canceled, compact_revision, cancel_reason } = response
   if (!canceled) return

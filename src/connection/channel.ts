@@ -1,4 +1,5 @@
-// channel.ts: from the settings of a connection to its channel: endpoints, TLS files, limits.
+// This module creates the gRPC channel of a connection from its options: endpoints, TLS files and
+// limits.
 import {
   type Channel,
   type DialDiagnoser,
@@ -9,6 +10,9 @@ import type { ConnectDeps, ConnectOptions, TlsSettings } from './connection.js'
 import { isTlsSet, parseEndpoints } from './endpoints.js'
 import { ConnectionError } from './errors.js'
 
+/**
+ * The channel, or undefined if no endpoint is valid. `problems` describes the invalid endpoints.
+ */
 export interface OpenedChannel {
   channel: Channel | undefined
   problems: readonly string[]
@@ -18,7 +22,7 @@ export interface OpenedChannel {
 const defaultMaxSendBytes = 2 * 1024 * 1024
 const defaultMaxReceiveBytes = 2 ** 31 - 1
 
-/** Servers take more frequent pings for an attack; Go's transport raises shorter times, too. */
+/** Servers treat more frequent pings as abuse. Go's transport enforces the same minimum. */
 const minKeepaliveTimeMs = 10_000
 
 export async function createChannel(

@@ -1,6 +1,6 @@
-// codecs.ts: how the messages of each call are written and read, and whether it may be repeated.
-// Loaded with the first call. What a call needs is made when it is asked for, because to make the
-// messages of all calls takes longer than a call.
+// This module lists, for each unary RPC of etcd, its message codecs and whether it may be retried.
+// It is loaded on the first call. Each entry is built lazily, because building the messages of all
+// RPCs takes longer than a call.
 import { Permission_Type } from '../protocol/etcd/gen/auth.js'
 import * as rpc from '../protocol/etcd/gen/rpc.js'
 import { MemberUrlError, parseMemberUrl } from '../protocol/etcd/member-url.js'
@@ -10,14 +10,16 @@ interface MethodCodec<Request = unknown, Response = unknown> {
   readonly request: rpc.MessageFns<Request>
   readonly response: rpc.MessageFns<Response>
   readonly effect: CallEffect
-  /** The fields of the request, at any depth, that may hold the name of a number. */
+  /**
+   * The enum fields of the request, at any depth, which may be given by name instead of by number.
+   */
   readonly enums: EnumFields | undefined
 }
 
-/** By field name, the numbers by their names. */
+/** Maps each field name to the numbers of its enum's names. */
 type EnumFields = Readonly<Record<string, Readonly<Record<string, number>>>>
 
-/** Of a method with this effect. */
+/** Returns a factory for the codecs of methods with this effect. */
 const codec =
   (effect: CallEffect) =>
   <Request, Response>(
@@ -40,7 +42,10 @@ const compareEnums = {
   target: rpc.Compare_CompareTarget,
 }
 
-/** Malformed URLs are never sent: members of etcd panic on them at every start from then on. */
+/**
+ * Validates peer URLs before they are sent, because a malformed one makes etcd members panic on
+ * every later start.
+ */
 const withPeerUrlValidation = <Message extends { peerURLs: string[] }>(
   codec: rpc.MessageFns<Message>,
 ): rpc.MessageFns<Message> => ({
@@ -52,7 +57,7 @@ const withPeerUrlValidation = <Message extends { peerURLs: string[] }>(
   },
 })
 
-/** By service and method, as etcd3's clients spell them. */
+/** The codecs by service and method, named as in the clients of the etcd3 package. */
 const services = {
   KV: {
     range: () => read(rpc.RangeRequest, rpc.RangeResponse, rangeEnums),
@@ -70,8 +75,8 @@ const services = {
     memberPromote: () => write(rpc.MemberPromoteRequest, rpc.MemberPromoteResponse),
   },
   Lease: {
-    // A grant repeated after all had gone well leaves a lease that nobody knows and that runs out
-    // by itself; a revoke repeated says that there is no lease. etcdctl takes that, too.
+    // A repeated grant at worst leaves an unused lease that expires, and a repeated revoke reports
+    // that the lease does not exist. etcdctl accepts both outcomes too.
     leaseGrant: () => repeatable(rpc.LeaseGrantRequest, rpc.LeaseGrantResponse),
     leaseRevoke: () => repeatable(rpc.LeaseRevokeRequest, rpc.LeaseRevokeResponse),
     leaseTimeToLive: () => read(rpc.LeaseTimeToLiveRequest, rpc.LeaseTimeToLiveResponse),
@@ -122,8 +127,9 @@ const services = {
 type Services = Readonly<Record<string, Readonly<Record<string, () => MethodCodec>>>>
 
 /**
- * A service with the types of the 3.7 messages. At run time it is etcd3's own RPC client, whose
- * declarations stop at 3.4. A method whose request has no fields takes none.
+ * A service client typed with the messages of etcd 3.7. At run time it is the etcd3 package's RPC
+ * client, whose declarations stop at 3.4. A method whose request has no fields takes no request
+ * argument.
  */
 type ServiceClient<Service extends keyof typeof services> = {
   readonly [Method in keyof (typeof services)[Service]]: UnaryMethod<
@@ -152,8 +158,8 @@ export const encodeRangeRequest = (request: rpc.DeepPartial<rpc.RangeRequest>): 
   rpc.RangeRequest.encode(rpc.RangeRequest.fromPartial(request)).finish()
 
 /**
- * The message with the numbers of its enum names: etcd3's users may write `sort_order: 'Descend'`
- * or 'DESCEND'. A message without names is returned as it is.
+ * Replaces enum names in a message with their numbers, since etcd3 users may write `sort_order:
+ * 'Descend'` or 'DESCEND'. Other values are unchanged.
  */
 export function withEnumNumbers(message: unknown, fields: EnumFields): unknown {
   if (Array.isArray(message)) return message.map((item) => withEnumNumbers(item, fields))
@@ -176,5 +182,5 @@ function enumNumber(value: unknown, numbers: Readonly<Record<string, number>>): 
   return match[1]
 }
 
-/** NotEqual and NOT_EQUAL are one name. */
+/** Normalizes an enum name, so that NotEqual and NOT_EQUAL compare equal. */
 const normalizeEnumName = (name: string): string => name.replaceAll('_', '').toUpperCase()

@@ -1,37 +1,48 @@
-// bound-write.ts: writes one key so that no copy of the request does harm. A write whose server
-// dies or hangs may have been done or not, and a server that hangs does what it finds when it wakes
-// up, long after others have gone on. So each copy is bound to the revision that was there before:
+// This module writes one key in such a way that a duplicate or delayed request is harmless. If a
+// server dies or hangs, a write may or may not have been applied, and a hung server may still apply
+// it long after newer writes. Each request is therefore conditional on the modification revision
+// that was read before it:
 //
-//     read: revision 7      write if still 7: no answer      write if still 7: done at 8
-//                                      |______ found late, by a server that hung: no longer 7
+//     read: revision 7      write if still 7: no response    write if still 7: applied at 8
+//                                      |______ processed late by a hung server: no longer 7
 import type { KeyValue } from '../protocol/etcd/gen/kv.js'
 import type { ResponseHeader } from '../protocol/etcd/gen/rpc.js'
 import type { CallOptions } from './calls.js'
 import type { Connection } from './connection.js'
 
-/** What a key is to be. */
+/** The value and lease to write. */
 export interface NewValue {
   readonly value: Buffer
-  /** Decimal; '0': none. */
+  /** The lease ID in decimal, or '0' for none. */
   readonly lease: string
 }
 
 export interface CompareAndSwapParams {
   readonly key: Buffer
-  /** Called again when somebody else was faster; undefined: leave the key as it is. */
+  /**
+   * Computes the new value from the current one, or returns undefined to leave the key unchanged.
+   * It is called again if another client writes first.
+   */
   computeValue(stored: KeyValue | undefined): NewValue | undefined | Promise<NewValue | undefined>
-  /** Whether another server is asked when one does not answer: it may then be done twice. */
+  /**
+   * Whether to retry on another server if one does not respond. The update may then be applied
+   * twice.
+   */
   readonly isRepeatable: boolean
 }
 
 interface CompareAndSwapResult {
-  /** False: `make` has left the key as it is. */
+  /** False if `computeValue` returned undefined. */
   readonly isWritten: boolean
   readonly header: ResponseHeader | undefined
-  /** What was there before. */
+  /** The key-value before the write. */
   readonly previous: KeyValue | undefined
 }
 
+/**
+ * Reads a key and writes the computed value if the key is unchanged, repeating until there is no
+ * conflict.
+ */
 export async function compareAndSwap(
   { kv }: Pick<Connection, 'kv'>,
   { key, computeValue, isRepeatable }: CompareAndSwapParams,
@@ -43,7 +54,8 @@ export async function compareAndSwap(
     const [stored] = kvs
     const newValue = await computeValue(stored)
     if (newValue === undefined) return { isWritten: false, header, previous: stored }
-    // Of two copies the second one finds what the first one wrote.
+    // If the request was sent twice, the second one fails and finds the value that the first one
+    // wrote.
     const isAlreadyWritten = isRetry && isRepeatable && matchesNewValue(stored, newValue)
     if (isAlreadyWritten) return { isWritten: true, header, previous }
     previous = stored

@@ -1,7 +1,6 @@
-// connect.ts: makes a connection. No socket is dialled by it unless there is a user to
-// authenticate: the first call does, and waits for one endpoint to answer until its own deadline.
-// What only some commands need (TLS files, tokens, streams, the messages of each service) is
-// loaded when it is used.
+// This module creates a `Connection`. It dials only if there is a user to authenticate; otherwise
+// the first call dials and waits, up to its deadline, for an endpoint to respond. Code that only
+// some commands need (TLS files, tokens, streams, message codecs) is loaded lazily.
 import {
   AuthClient,
   ClusterClient,
@@ -19,7 +18,10 @@ import type { Guard } from './guard.js'
 
 export type * from './connection.js'
 
-/** Fails with a ConnectionError where etcdctl exits before its first call. */
+/**
+ * Creates a connection. Throws a ConnectionError in the cases in which etcdctl exits before its
+ * first call.
+ */
 export async function connect(options: ConnectOptions, deps: ConnectDeps): Promise<Connection> {
   const channel = await createChannel(options, deps)
   const { user } = options
@@ -30,7 +32,7 @@ export async function connect(options: ConnectOptions, deps: ConnectDeps): Promi
     random: deps.random,
     signal: deps.signal,
     token,
-    // An empty password is no password: etcdctl then goes on as nobody.
+    // An empty password counts as none: etcdctl then continues unauthenticated.
     user: token === undefined && user?.name && user.password ? user : undefined,
     sharedLogin: deps.sharedLogin,
     dialTimeoutMs: options.dialTimeoutMs,
@@ -41,7 +43,8 @@ export async function connect(options: ConnectOptions, deps: ConnectDeps): Promi
     await calls.login()
   } catch (error) {
     await connection.close()
-    if (error instanceof ConnectionError) throw error // about files that were read only now
+    // A TLS file that was read only now is invalid.
+    if (error instanceof ConnectionError) throw error 
     throw new ConnectionError((error as Error).message, { cause: error })
   }
   return connection
@@ -63,7 +66,8 @@ function createConnection(
   { dialTimeoutMs, guard }: Pick<ConnectOptions, 'dialTimeoutMs'> & { guard: Guard | undefined },
 ): Connection {
   const callable = createCallable(calls)
-  // Each when it is asked for, for few are. codecs.ts says which types they have here.
+  // Service clients are created on access, because few are used. `Connection` declares their actual
+  // types.
   const client = (Client: new (on: ICallable<never>) => unknown) => new Client(callable) as never
   return {
     guard,
@@ -124,7 +128,7 @@ function createConnection(
   }
 }
 
-/** A watch whose code is loaded when it is first iterated. */
+/** Returns a watch whose implementation is loaded on first use. */
 function lazyWatch(load: () => Promise<Watch>): Watch {
   let loading: Promise<Watch> | undefined
   const watch = () => {
@@ -140,9 +144,9 @@ function lazyWatch(load: () => Promise<Watch>): Watch {
 }
 
 /**
- * What etcd3's RPC clients run on here. A client says which method of which service and gives a
- * message in etcd3's shape (64-bit numbers as decimal strings, Buffers); we encode, send and
- * decode. etcd3's own transport is never loaded.
+ * Returns the transport for the etcd3 package's RPC clients. A client passes a service, a method
+ * and a message in etcd3's shape (64-bit numbers as decimal strings, bytes as Buffers); this
+ * encodes, sends and decodes it. etcd3's own transport is never loaded.
  */
 function createCallable(calls: Calls): ICallable<never> {
   let codecs: typeof Codecs | undefined
@@ -152,7 +156,7 @@ function createCallable(calls: Calls): ICallable<never> {
       const { request, response, effect, enums } = codecs.methodCodec(service, method)
       const normalized = enums ? codecs.withEnumNumbers(message, enums) : message
       const bytes = request.encode(request.fromPartial(normalized ?? {})).finish()
-      // Callers know these options; etcd3's declarations name another library's.
+      // Callers pass our CallOptions, although etcd3's declarations name those of another library.
       const callOptions = options as CallOptions | undefined
       const actualEffect = effect === 'write' && callOptions?.isRepeatable ? 'repeatable' : effect
       const responseBytes = await calls.unary(
@@ -161,7 +165,7 @@ function createCallable(calls: Calls): ICallable<never> {
         actualEffect,
         callOptions,
       )
-      // The codec was chosen by the method, whose type says what it answers.
+      // The codec was selected by the method, whose declared response type is T.
       return response.decode(responseBytes) as T
     },
     withConnection() {
@@ -172,6 +176,6 @@ function createCallable(calls: Calls): ICallable<never> {
   }
 }
 
-/** KV and deleteRange → /etcdserverpb.KV/DeleteRange */
+/** For example, ('KV', 'deleteRange') becomes /etcdserverpb.KV/DeleteRange. */
 const methodPath = (service: string, method: string): string =>
   `/etcdserverpb.${service}/${method.charAt(0).toUpperCase()}${method.slice(1)}`

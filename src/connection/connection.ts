@@ -1,5 +1,6 @@
-// connection.ts: a connection to a cluster as commands see it: the services, the streams, and
-// nothing of endpoints, TLS, tokens or retries; and what it takes to make one.
+// This module declares `Connection`, the interface through which commands use a cluster, and the
+// options for creating one. It offers etcd's services and streams, and hides endpoints, TLS, tokens
+// and retries.
 import type { LookupFunction } from 'node:net'
 import type { Clock } from '../platform/clock.js'
 import type { Random } from '../platform/random.js'
@@ -28,44 +29,54 @@ import type { PastOptions, PastSpan } from './past-events.js'
 import type { StreamedOptions } from './server-stream.js'
 import type { Environment } from './system-authorities.js'
 
-/** Where a connection leads to, as whom, and its limits. */
+/** The endpoints, credentials and limits of a connection. */
 export interface ConnectOptions {
-  /** As typed: host:port, or a URL of scheme http, https, unix or unixs. At least one. */
+  /** At least one endpoint: host:port, or a URL with the scheme http, https, unix or unixs. */
   endpoints: readonly string[]
   /**
-   * For many calls: after the first few they go to all endpoints that answer, in turn. Else the
-   * first that answers gets them all, until it goes away.
+   * Distributes calls round-robin over all responsive endpoints, after the first few calls.
+   * Otherwise the first endpoint that responds gets all calls until it fails.
    */
   isSpread?: boolean
   /**
-   * Calls end at once when no endpoint has ever answered and none will: a wrong scheme, a refused
-   * certificate, a port of something else. Else they wait for somebody to mend it.
+   * Fails calls immediately if no endpoint has ever responded and all have a permanent problem,
+   * such as a wrong scheme, a rejected certificate or a port that is not etcd. Otherwise calls wait
+   * until their deadline.
    */
   givesUp?: boolean
-  /** Bounds the authentication and nothing else; 0: no bound. */
+  /** The timeout of the authentication only, or 0 for none. */
   dialTimeoutMs: number
-  /** Ping interval while a call is under way; raised to 10 s; 0: no pings. */
+  /**
+   * The interval between pings while a call is in progress. Values below 10 s are raised to 10 s,
+   * and 0 disables pings.
+   */
   keepaliveTimeMs: number
   keepaliveTimeoutMs: number
-  /** 0: 2 MiB. */
+  /** The maximum size of a request. 0 selects the default of 2 MiB. */
   maxSendBytes: number
-  /** 0: 2147483647. */
+  /** The maximum size of a response. 0 selects the default of 2,147,483,647 bytes. */
   maxReceiveBytes: number
   tls: TlsSettings
   user?: { name: string; password: string } | undefined
-  /** A ready-made token; `user` is then ignored. */
+  /** An existing auth token. If it is set, `user` is ignored. */
   token?: string | undefined
-  /** What may not be asked of this cluster. */
+  /**
+   * Restrictions that the client enforces before sending a request: read-only access and protected
+   * keys.
+   */
   guard?: GuardRules | undefined
 }
 
-/** PEM file names as given; undefined: the flag was not given. */
+/**
+ * TLS settings, which correspond to etcdctl's flags. `cert`, `key` and `cacert` are paths of PEM
+ * files, or PEM text.
+ */
 export interface TlsSettings {
   cert?: string | undefined
   key?: string | undefined
   cacert?: string | undefined
   insecureSkipVerify: boolean
-  /** False: TLS even for an endpoint without scheme. */
+  /** If false, TLS is used even for endpoints without a scheme. */
   insecureTransport: boolean
   /** The name to check in the server's certificate instead of the endpoint's host. */
   serverName?: string | undefined
@@ -74,102 +85,128 @@ export interface TlsSettings {
 export interface ConnectDeps {
   clock: Clock
   random: Random
-  /** Variables may name the machine's authorities: SSL_CERT_FILE, SSL_CERT_DIR. */
+  /**
+   * Environment variables, of which SSL_CERT_FILE and SSL_CERT_DIR select the system's certificate
+   * authorities.
+   */
   env?: Environment | undefined
-  /** Stands in for the machine's way from a host name to an address. */
+  /** Replaces the system's DNS lookup. */
   lookup?: LookupFunction | undefined
-  /** The same for all connections to a cluster as one user, which then log in once. */
+  /** Shared by all connections to one cluster as the same user, so that they log in only once. */
   sharedLogin?: SharedLogin | undefined
-  /** For programs that outlive a certificate: see tls.ts. */
+  /** Reloads the TLS files, for programs that outlive a certificate. See `createTlsReloader`. */
   createTlsReloader?: (tls: TlsSettings, first: TlsOptions) => () => TlsOptions
-  /** Stands between the connection and its channel, to see what is sent. */
+  /** Wraps the channel, for example to observe the calls. */
   wrapChannel?: ((channel: Channel) => Channel) | undefined
-  /** Aborts every call and stream of the connection. */
+  /** Cancels every call and stream of the connection when aborted. */
   signal?: AbortSignal | undefined
 }
 
-/** Which keys to watch, and from when on. */
+/** The request that creates a watch: its keys, start revision and options. */
 export type WatchCreate = Partial<Omit<WatchCreateRequest, 'watch_id'>> & { key: Buffer }
 
 /**
- * The answers of one watch, in order, none lost and none twice, whatever happens to the
- * connection. Answers are: created (the first, once), events, progress (no events). A cancel by
- * the server is the last answer, `canceled` set, and ends the iteration.
+ * The responses of one watch, delivered in order and exactly once, even across reconnects. The
+ * first response has `created` set; later ones carry events, or none if they are progress
+ * notifications. If the server cancels the watch, the last response has `canceled` set and the
+ * iteration ends.
  */
 export interface Watch extends AsyncIterable<WatchResponse> {
-  /** Asks the server for a progress answer; resolves when the request was handed over. */
+  /**
+   * Requests a progress notification. Resolves when the request has been queued, not when the
+   * notification arrives.
+   */
   requestProgress(): Promise<void>
 }
 
 export interface WatchOptions {
   signal?: AbortSignal | undefined
   /**
-   * Goes on when the cluster has a leader again. Without this a watch that has had no leader for a
-   * while is cancelled by the server, as one of etcdctl.
+   * Resumes the watch when the cluster has a leader again. Otherwise the server cancels a watch
+   * after some time without a leader, as it does for etcdctl.
    */
   waitsForLeader?: boolean
   /**
-   * Called when the watch goes on behind this revision, on another connection: a cluster that was
-   * restored meanwhile has another history there.
+   * Called when the watch resumes after `revision` on a new stream. If the cluster was restored in
+   * the meantime, its history may differ.
    */
   onResume?: ((revision: bigint) => void) | undefined
-  /** Events are then LateEvents (api/watch-answer.ts), for whoever takes them by the thousand. */
+  /**
+   * Decodes events lazily, as `LazyEvent` objects, which is faster for consumers that process
+   * thousands of them.
+   */
   decodesLate?: boolean
 }
 
-/** The services of etcd as typed messages, and its streams as async iterables. */
+/**
+ * A connection to an etcd cluster, with its services as typed messages and its streams as async
+ * iterables.
+ */
 export interface Connection {
   readonly kv: KvClient
   readonly lease: LeaseClient
   readonly cluster: ClusterClient
   readonly maintenance: MaintenanceClient
   readonly auth: AuthClient
-  /** The undecoded RangeResponse, for answers too large to decode at once. */
+  /** Returns the encoded RangeResponse, for responses that are too large to decode at once. */
   rangeRaw(request: DeepPartial<RangeRequest>, options?: CallOptions): Promise<Buffer>
-  /** The same for many small ranges in one call, which servers limit, or refuse when full. */
+  /**
+   * Reads many small ranges in one transaction and returns their encoded RangeResponses. Servers
+   * limit the number of ranges, and may reject the call when the database is full.
+   */
   manyRanges(
     requests: readonly DeepPartial<RangeRequest>[],
     options?: CallOptions,
   ): Promise<Buffer[]>
   /**
-   * The same in pieces, as they come. Each is an undecoded RangeResponse; all of them one after the
-   * other are one, too. Servers know it from 3.7 on.
+   * Streams a range in chunks. Each chunk is an encoded RangeResponse, and so is their
+   * concatenation. Requires etcd 3.7 or later.
    */
   rangeStream(request: DeepPartial<RangeRequest>, options?: CallOptions): AsyncIterable<Buffer>
   watch(create: WatchCreate, options?: WatchOptions): Watch
-  /** The events of a range between two revisions that are both past. */
+  /** Yields the events of a key range between two past revisions. */
   pastEvents(
     span: PastSpan,
     options?: PastOptions,
   ): AsyncGenerator<readonly Change[], void, undefined>
-  /** Every change of every key, on one connection and for as long as that lasts. */
+  /** Opens a stream of every change to every key. It ends when its network connection does. */
   changeStream(options: ChangeStreamOptions): Promise<ChangeStream>
   /**
-   * Renews a lease now and then every third of its TTL, and yields each answer. Ends when the
-   * server says that the lease is gone, or when its time is over, and for no other reason.
+   * Renews a lease immediately and then every third of its TTL, yielding each response. It survives
+   * outages, and ends when the server reports that the lease is gone or the TTL passes without a
+   * renewal.
    */
   keepAlive(leaseId: string, options?: KeepAliveOptions): AsyncIterable<LeaseKeepAliveResponse>
   snapshot(options?: StreamedOptions): AsyncIterable<SnapshotResponse>
   readonly clock: Clock
-  /** Why no endpoint could be reached, for a person. */
+  /** The reason why no endpoint could be reached, for use in messages. */
   readonly lastConnectError: Error | undefined
-  /** Looks at every request. Who plans many writes asks before the first. */
+  /**
+   * Checks every request against `ConnectOptions.guard`. Callers that plan many writes can consult
+   * it before the first one.
+   */
   readonly guard?: Guard | undefined
-  /** Ends all calls and snapshots with an error, and watches and renewals without one. */
+  /**
+   * Closes the connection. Calls and snapshots in progress fail; watches and keep-alives end
+   * without an error.
+   */
   close(): Promise<void>
 }
 
 export interface KeepAliveOptions {
   signal?: AbortSignal | undefined
-  /** One request, one answer, and the error if there is none. */
+  /** Renews the lease only once, and throws if that fails. */
   once?: boolean | undefined
-  /** Of that one request. */
+  /** The time limit of the single renewal, if `once` is set. */
   deadlineMs?: number | undefined
   /**
-   * What is left of the lease, if that is known: the first answer may take as long. Else it may
-   * take as long as the authentication, and a second.
+   * The remaining TTL, if known, which limits the wait for the first response. Otherwise the limit
+   * is `dialTimeoutMs` plus one second.
    */
   ttlSeconds?: number | undefined
-  /** The same from whoever made the lease. It goes on with each renewal. */
+  /**
+   * The expiry tracker from the code that granted the lease, used instead of `ttlSeconds`. Each
+   * renewal extends it.
+   */
   life?: LeaseExpiry | undefined
 }

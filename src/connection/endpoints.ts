@@ -1,4 +1,4 @@
-// endpoints.ts: what an endpoint may look like, where it leads, and whether TLS is spoken there.
+// This module parses endpoints into addresses and decides whether to use TLS.
 //
 //   127.0.0.1:2379  [::1]:2379          TLS if a TLS setting is given
 //   http://host:2379/ignored            never TLS
@@ -6,8 +6,9 @@
 //   unix:a/b  unix://a/b  unix:///a/b   a/b, a/b, /a/b; TLS if a TLS setting is given
 //   unixs:…                             the same, always TLS
 //
-// The first endpoint decides about TLS for all. There is no default port. What cannot be dialled
-// is no error here: the other endpoints may do, and etcdctl finds out at the first call too.
+// The first endpoint decides on TLS for all of them. There is no default port. An invalid endpoint
+// is not an error here, because the others may work, and etcdctl does not fail before the first
+// call either.
 import type { Address } from '../protocol/grpc/client/channel.js'
 import type { TlsSettings } from './connection.js'
 import { ConnectionError } from './errors.js'
@@ -15,7 +16,7 @@ import { ConnectionError } from './errors.js'
 export interface ParsedEndpoints {
   readonly addresses: readonly Address[]
   readonly secure: boolean
-  /** Why each of the other endpoints leads nowhere. */
+  /** A description of each endpoint that is not a valid address. */
   readonly problems: readonly string[]
 }
 
@@ -32,7 +33,7 @@ export function parseEndpoints(texts: readonly string[], tls: TlsSettings): Pars
   return { addresses, problems, secure: first.secure ?? isTlsSet(tls) }
 }
 
-/** Whether endpoints that do not say are met with TLS. */
+/** Returns whether endpoints whose scheme does not decide should use TLS. */
 export function isTlsSet(tls: TlsSettings): boolean {
   return (
     (tls.cert ?? tls.key ?? tls.cacert) !== undefined ||
@@ -43,13 +44,16 @@ export function isTlsSet(tls: TlsSettings): boolean {
 }
 
 interface ParsedEndpoint {
-  /** A text says why there is no address. */
+  /** The address, or a description of why the endpoint is invalid. */
   target: Address | string
-  /** undefined: the TLS settings decide. */
+  /** Undefined if the TLS settings decide. */
   secure: boolean | undefined
 }
 
-/** In any case of letters; the flag `i` would take a millisecond of every command to set up. */
+/**
+ * Both letter cases are spelled out because compiling with the `i` flag would add a millisecond to
+ * every command.
+ */
 const schemeAndRest = /^([Uu][Nn][Ii][Xx][Ss]?(?=:)|[A-Za-z][A-Za-z0-9+.-]*(?=:\/\/))?:?(.*)$/s
 
 function parseEndpoint(text: string): ParsedEndpoint {

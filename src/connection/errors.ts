@@ -1,19 +1,26 @@
-// errors.ts: what a failed call becomes. A text that etcd names is an EtcdError, whatever code it
-// came with; a call that ran out of time or was cancelled here is a ContextError with Go's words,
-// which scripts match; everything else stays the RpcError that the transport threw.
+// This module defines the errors of the connection layer and converts transport errors into them.
+// An error text that etcd defines becomes an EtcdError, whatever its status code. A call that timed
+// out or was canceled locally becomes a ContextError with Go's wording, which scripts match on.
+// Anything else stays an RpcError.
 import type { WatchResponse } from '../protocol/etcd/gen/rpc.js'
 import { EtcdError, etcdErrorCode } from '../protocol/etcd/rpc-errors.js'
 import { RpcError, Status } from '../protocol/grpc/status.js'
 import type { Observation } from './diagnosis/diagnosis.js'
 
-/** `notConnected`: no endpoints, bad TLS files, or the login was refused. */
+/**
+ * The kind of a ConnectionError. `notConnected` means that there are no endpoints, the TLS files
+ * are invalid, or the login failed.
+ */
 export type ConnectionErrorCode = 'notConnected' | 'connectionLost' | 'closed'
 
-/** The connection could not be made, was lost during a call, or was closed by the program. */
+/**
+ * Thrown when the connection could not be established, was lost during a call, or was closed by the
+ * program.
+ */
 export class ConnectionError extends Error {
   override readonly name = 'ConnectionError'
   readonly code: ConnectionErrorCode
-  /** 2 for a failed client, 128 for TLS settings that cannot be. */
+  /** The CLI's exit code: 128 for invalid TLS settings, otherwise 2. */
   readonly exitCode: 2 | 128
 
   constructor(
@@ -26,7 +33,10 @@ export class ConnectionError extends Error {
   }
 }
 
-/** The caller's time ran out, or the caller cancelled. `cause` says what was in the way. */
+/**
+ * Thrown when the caller's deadline passes or the caller cancels. `cause` holds the underlying
+ * failure.
+ */
 export class ContextError extends Error {
   override readonly name = 'ContextError'
   readonly code: 'deadlineExceeded' | 'canceled'
@@ -37,11 +47,14 @@ export class ContextError extends Error {
   }
 }
 
-/** What a server said in words that etcd has no name for, or a proxy before it. */
+/**
+ * Returns the message of an RPC error that is not one of etcd's known errors, such as one from a
+ * proxy.
+ */
 export const serverMessageOf = (error: unknown): string | undefined =>
   error instanceof RpcError ? error.details : undefined
 
-/** What a watch is to begin with was compacted. */
+/** Thrown when the start revision of a watch has been compacted. */
 export class CompactedError extends EtcdError {
   /** The oldest revision that can be read. */
   readonly compactRevision: number
@@ -52,7 +65,7 @@ export class CompactedError extends EtcdError {
   }
 }
 
-/** What is wrong with a file of --cert, --key or --cacert. */
+/** Describes a problem with the file given for --cert, --key or --cacert. */
 export class FileError extends Error {
   override readonly name = 'FileError'
   readonly observation: Observation
@@ -63,12 +76,12 @@ export class FileError extends Error {
   }
 }
 
-/** No endpoint has the form of an address. */
+/** Thrown when none of the endpoints is a valid address. */
 export class NoAddressError extends Error {
   override readonly name = 'NoAddressError'
 }
 
-/** What was asked for when a server gave an error. */
+/** The request that a server responded to with an error. */
 export interface FailedCall {
   readonly path: string
   readonly request: Uint8Array
@@ -76,7 +89,7 @@ export interface FailedCall {
 
 const failedCalls = new WeakMap<Error, FailedCall>()
 
-/** The same error; callOf() knows from now on what it was the answer to. */
+/** Records which call caused `error`, for `failedCallOf`, and returns the error. */
 export function withFailedCall(call: FailedCall, error: unknown): unknown {
   if (error instanceof Error) failedCalls.set(error, call)
   return error
@@ -84,17 +97,18 @@ export function withFailedCall(call: FailedCall, error: unknown): unknown {
 
 export const failedCallOf = (error: Error): FailedCall | undefined => failedCalls.get(error)
 
-/** What of the caller's own doing may have ended the call. */
+/** The client-side state that may explain why a call ended. */
 interface CallState {
   aborted: boolean
-  /** Why no endpoint could be reached. */
+  /** The reason why no endpoint could be reached. */
   lastConnectError: Error | undefined
 }
 
-/** The error to show for `error`, as a Go client would name it. */
+/** Converts a transport error into the error that etcd's Go client would report. */
 export function convertCallError(error: unknown, state: CallState): unknown {
   if (!(error instanceof RpcError)) return error
-  // Two texts are not known to Go's client, which therefore prints them in the long form.
+  // Go's client does not recognize two of etcd's error texts, and therefore prints them in the long
+  // form.
   const code = etcdErrorCode(error.details)
   if (code !== undefined && !unknownToGo.has(code)) return new EtcdError(code, { cause: error })
   if (error.code === Status.canceled && state.aborted) {
@@ -111,23 +125,28 @@ export function convertCallError(error: unknown, state: CallState): unknown {
 const unknownToGo: ReadonlySet<string> = new Set(['permissionNotGiven', 'timeoutWaitAppliedIndex'])
 
 /**
- * Ended before its time, because no endpoint will ever do. A server's refusal of the same code was
- * processed. It is called as if it had waited: scripts know that text.
+ * Returns whether the channel failed the call early because no endpoint can ever work. (A server's
+ * error with this code is not `unprocessed`.) It is reported as a timeout, because scripts expect
+ * that text.
  */
 const isPermanentDialFailure = ({ code, unprocessed }: RpcError): boolean =>
   code === Status.failedPrecondition && unprocessed
 
-/** By whosever time limit. Servers up to etcd 3.4 say so with the code Unknown. */
+/**
+ * Returns whether a client or server deadline passed. Servers up to etcd 3.4 report this with the
+ * code Unknown.
+ */
 export const isDeadlineExceeded = ({ code, details }: RpcError): boolean =>
   code === Status.deadlineExceeded || details === 'context deadline exceeded'
 
+/** Returns whether the server rejected the call's token, so that a new login may help. */
 export function isTokenRejected(error: unknown): boolean {
   if (!(error instanceof RpcError)) return false
   const { details } = error
   return details === legacyInvalidTokenText || tokenErrorCodes.has(etcdErrorCode(details) ?? '')
 }
 
-/** Whether users or roles were edited while the call was on its way. */
+/** Returns whether users or roles changed while the call was in flight. */
 export const isAuthOldRevision = (error: unknown): boolean =>
   error instanceof RpcError && etcdErrorCode(error.details) === 'authOldRevision'
 
@@ -137,10 +156,10 @@ const tokenErrorCodes: ReadonlySet<string> = new Set([
   'userEmpty',
 ])
 
-/** Snapshots and hashes of etcd 3.4 are refused in the words of its own inside. */
+/** etcd 3.4 rejects snapshot and hash requests with this internal error text. */
 const legacyInvalidTokenText = 'auth: invalid auth token'
 
-/** For an answer that is `canceled`. */
+/** Returns the error message for a watch response that has `canceled` set. */
 export function cancelReason({ created, compact_revision, cancel_reason }: WatchResponse): string {
   if (compact_revision !== '0') return 'etcdserver: mvcc: required revision has been compacted'
   if (created || cancel_reason.startsWith('etcdserver: ')) return cancel_reason

@@ -1,30 +1,31 @@
-// guard.ts: what a context forbids, held at the one place where every request leaves. A cluster for
-// reading only gets no request that is not known to change nothing. Of keys that are protected none
-// is deleted: not by a range that reaches them, not in a branch of a transaction, and not with the
-// lease that they hang on.
+// This module enforces the restrictions of a context (a named cluster configuration) at the single
+// point through which all requests pass. A read-only context sends only requests that are known to
+// change nothing. Protected keys cannot be deleted, whether by an overlapping range, in a branch of
+// a transaction, or by revoking their lease.
 import * as rpc from '../protocol/etcd/gen/rpc.js'
 import type { CallEffect, Calls } from './calls.js'
 import { type KeyRange, openEnd } from './key-range.js'
 
 export interface GuardRules {
-  /** What the user calls the cluster. */
+  /** The name of the context, for messages. */
   readonly context: string
-  /** The command that changes what is forbidden, without its flags. */
+  /** The command that changes these rules, without its flags, for hints. */
   readonly change: string
   readonly isReadOnly: boolean
   readonly protected: readonly ProtectedKeys[]
 }
 
 interface ProtectedKeys {
-  /** As the user wrote it: `/registry/`. */
+  /** The prefix as the user wrote it, such as `/registry/`. */
   readonly prefix: string
   readonly ranges: readonly KeyRange[]
 }
 
+/** Thrown when a request is blocked by the rules of the context, before it is sent. */
 export class GuardError extends Error {
   override readonly name = 'GuardError'
   readonly exitCode = 7
-  /** What a person can do about it. */
+  /** Describes how to lift the restriction. */
   readonly hint: string
 
   constructor(message: string, hint: string) {
@@ -34,7 +35,10 @@ export class GuardError extends Error {
 }
 
 export interface Guard {
-  /** Why a write of keys is refused; with a range, why its deletion is. */
+  /**
+   * Returns the error if writes are forbidden or, when a range is given, if deleting that range is
+   * forbidden.
+   */
   refusal(deleted?: KeyRange): GuardError | undefined
 }
 
@@ -63,7 +67,7 @@ export function createGuard({
   }
 }
 
-/** Whether two ranges have room for a common key. */
+/** Returns whether a key could lie in both ranges. */
 export const rangesOverlap = (first: KeyRange, second: KeyRange): boolean =>
   isBeforeEnd(first.key, second) && isBeforeEnd(second.key, first)
 
@@ -72,14 +76,14 @@ function isBeforeEnd(key: Buffer, { key: start, range_end: end }: KeyRange): boo
   return end.equals(openEnd) || key.compare(end) < 0
 }
 
-/** Streams that only read. */
+/** The streaming RPCs that only read. */
 const readOnlyStreams: ReadonlySet<string> = new Set([
   '/etcdserverpb.KV/RangeStream',
   '/etcdserverpb.Maintenance/Snapshot',
   '/etcdserverpb.Watch/Watch',
 ])
 
-/** The same calls; what the guard refuses fails before anything is sent. */
+/** Wraps `calls` so that requests that the guard forbids fail before they are sent. */
 export function withGuard(calls: Calls, guard: Guard): Calls {
   return {
     async unary(path, request, effect, options) {
@@ -111,7 +115,7 @@ async function checkRequest(
   keysOfLease: (id: string) => Promise<readonly Buffer[]>,
 ): Promise<GuardError | undefined> {
   if (effect === 'read') return undefined
-  // Fields of bytes are what the whole is, and keys are buffers.
+  // Decoded byte fields have the same type as the input, and keys must be Buffers.
   const request = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
   switch (path) {
     case '/etcdserverpb.KV/Txn': {
@@ -140,7 +144,7 @@ async function checkRequest(
 
 const allKeys: KeyRange = { key: openEnd, range_end: openEnd }
 
-/** A transaction that only reads is no write. */
+/** Checks the operations of a transaction. One that only reads is always allowed. */
 const checkOperations = (
   operations: readonly rpc.RequestOp[],
   guard: Guard,
@@ -161,7 +165,7 @@ function firstRejection<T>(items: readonly T[], check: (item: T) => GuardError |
   return undefined
 }
 
-/** They go with their lease. */
+/** Returns the keys attached to a lease, which revoking it would delete. */
 async function fetchLeaseKeys(
   id: string,
   send: (path: string, request: Uint8Array) => Promise<Buffer>,

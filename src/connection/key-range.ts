@@ -1,10 +1,10 @@
-// key-range.ts: the three shapes of a range on the wire. An absent end means the one key, an end
-// of one NUL byte means everything from the key on, any other end is exclusive.
+// This module builds key ranges as etcd's API encodes them. An empty `range_end` selects a single
+// key, a single NUL byte selects everything from the key on, and any other end is exclusive.
 //
 //   one key       key "a"   end ""
-//   a prefix      key "a"   end "b"         "a" to before "b"
+//   a prefix      key "a"   end "b"         from "a" up to but excluding "b"
 //   from a key    key "a"   end "\0"
-//   all keys      key "\0"  end "\0"        the empty key is not a key, so the first is NUL
+//   all keys      key "\0"  end "\0"        keys cannot be empty, so NUL is the first
 
 export const openEnd: Buffer = Buffer.of(0)
 
@@ -13,7 +13,7 @@ export interface KeyRange {
   range_end: Buffer
 }
 
-/** The first key behind all keys that begin with `prefix`; the open end if there is none. */
+/** Returns the first key after all keys that start with `prefix`, or `openEnd` if there is none. */
 export function prefixEnd(prefix: Buffer): Buffer {
   let length = prefix.length
   while (length > 0 && prefix[length - 1] === 0xff) length--

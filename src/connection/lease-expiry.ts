@@ -1,17 +1,21 @@
-// lease-life.ts: until when a lease is sure to live. The server counts from a moment between
-// request and answer, so only what is counted from the request is sure: an answer may have been on
-// its way for long, and then somebody else holds the lock when we would still believe in it.
+// `LeaseExpiry` tracks how long a lease is guaranteed to be alive. The server starts the TTL at
+// some point between the request and the response, so only a TTL counted from the request is safe.
+// Counted from a delayed response, it would let this client rely on a lock that another client
+// already holds.
 //
-//     asked        granted for 10 s        answer
+//     request      granted for 10 s        response
 //     |------------|-----------------------|----------
-//     |<------------- 10 s: sure ------------->|
-//                  |<------------- 10 s: the server ------------->|
+//     |<---------- 10 s: guaranteed ---------->|
+//                  |<---------- 10 s: on the server ------------->|
 import type { Clock, Timer } from '../platform/clock.js'
 
-/** Timers hold 31 bits of milliseconds. */
+/** A timer delay must fit into 31 bits of milliseconds. */
 const maxTimerMs = 2 ** 31 - 1
 
-/** A moment by both clocks: the one for durations stands still while a machine sleeps. */
+/**
+ * A reading of both the monotonic and the wall clock. Both are needed because the monotonic clock
+ * stops while the machine sleeps.
+ */
 export interface ClockReading {
   readonly now: number
   readonly wall: number
@@ -33,18 +37,24 @@ export class LeaseExpiry {
     this.#scheduleTimer()
   }
 
-  /** Aborted when the lease may have ended; isOver may know it before. */
+  /** Aborted when the lease may have expired. `isExpired` can detect that earlier. */
   get signal(): AbortSignal {
     return this.#expiredController.signal
   }
 
-  /** By the clock, for timers may be late: after a pause of the whole process others come first. */
+  /**
+   * Checks the clock, because the timer may be late: after the process was suspended, other
+   * callbacks can run first.
+   */
   get isOver(): boolean {
     if (this.#remainingMs() <= 0) this.end()
     return this.#expiredController.signal.aborted
   }
 
-  /** It was renewed, says the answer to what was asked then. Too late is too late. */
+  /**
+   * Extends the lease after a successful renewal that was sent at `from`. It has no effect once the
+   * lease has expired.
+   */
   renew(ttlMs: number, from: ClockReading): void {
     if (this.isOver) return
     this.#from = from
@@ -70,7 +80,7 @@ export class LeaseExpiry {
   }
 }
 
-/** The signal of a controller that is brought up to date whenever somebody looks at it. */
+/** Returns the controller's signal, patched to call `update` whenever its state is read. */
 export function withUpdateOnRead({ signal }: AbortController, update: () => void): AbortSignal {
   const updatingGetter = (name: 'aborted' | 'reason') => ({
     get() {

@@ -1,10 +1,10 @@
-// lease-keeper.ts: keeps one lease alive: a request at once, then one every third of the TTL, over
-// as many streams as it takes. One that is not answered in time is made again at another member, if
-// there is one. The lease counts as lost when an answer has no TTL left, or when the last renewal
-// was asked for a whole TTL ago: the server may have let it expire, whatever the reason.
+// This module keeps one lease alive. It sends a renewal immediately and then every third of the
+// TTL, opening new streams as needed. A renewal that gets no response in time is retried on another
+// member, if there is one. The lease counts as lost when a response has no TTL left, or when the
+// last successful renewal was sent a full TTL ago, since the server may then have expired it.
 //
-//     asked, TTL 60        20 s later      20 s later: connection gone, tried again
-//     |--------------------|---------------|----------- … 60 s after the last one answered: lost
+//     sent, TTL 60         20 s later      20 s later: connection lost, retried
+//     |--------------------|---------------|----------- … 60 s after the last success: lost
 import { LeaseKeepAliveRequest, LeaseKeepAliveResponse } from '../protocol/etcd/gen/rpc.js'
 import { EtcdError, etcdErrorCode } from '../protocol/etcd/rpc-errors.js'
 import { RpcError, Status } from '../protocol/grpc/status.js'
@@ -15,20 +15,23 @@ import { pause } from './retry.js'
 
 const keepAlivePath = '/etcdserverpb.Lease/LeaseKeepAlive'
 
-/** Between the beginnings of streams that break. */
+/** The minimum time between the starts of two streams. */
 const retryDelayMs = 500
 
-/** How long a member may take to renew a lease: this, or a third of a TTL that is short. */
+/**
+ * A member must respond to a renewal within this time, or within a third of the TTL if that is
+ * shorter.
+ */
 const maxRenewalTimeoutMs = 2000
 
-/** The first answer is waited for this long when --dial-timeout sets no bound. */
+/** The timeout of the first response when --dial-timeout sets no limit. */
 const defaultFirstResponseMs = 5000
 
 type KeepAliveLoopOptions = Omit<KeepAliveOptions, 'once' | 'deadlineMs'> & {
   dialTimeoutMs: number
 }
 
-/** Yields every renewal; ends when the lease is lost or the signal is aborted. */
+/** Yields the response to every renewal. Ends when the lease is lost or the signal is aborted. */
 export async function* keepLeaseAlive(
   calls: Calls,
   leaseId: string,
@@ -53,7 +56,8 @@ export async function* keepLeaseAlive(
         }
       } catch (error) {
         if (stopSignal.aborted) return
-        // Whatever it is may pass before the lease does: no leader, no server, no valid token.
+        // Retry after any RPC error (no leader, no server, an invalid token), since it may clear
+        // before the lease expires.
         if (!(error instanceof RpcError)) throw error
         if (etcdErrorCode(error.details) !== undefined) calls.switchAddress()
         await calls.renewToken(error).catch(() => false)
@@ -68,7 +72,7 @@ export async function* keepLeaseAlive(
 
 const renewalTimeoutMs = (ttlMs: number): number => Math.min(ttlMs / 3, maxRenewalTimeoutMs)
 
-/** One renewal. Throws EtcdError leaseNotFound when there is no such lease. */
+/** Renews a lease once. Throws an EtcdError with the code `leaseNotFound` if it does not exist. */
 export async function renewLeaseOnce(
   calls: Calls,
   leaseId: string,
@@ -77,7 +81,7 @@ export async function renewLeaseOnce(
   const { clock } = calls
   const deadline = deadlineMs === undefined ? undefined : clock.now() + deadlineMs
   const timeoutMs = renewalTimeoutMs(deadlineMs ?? Number.POSITIVE_INFINITY)
-  /** What the server said last says more than that the time is over. */
+  /** The last error from the server, which is more informative than a timeout. */
   let lastServerError: RpcError | undefined
   for (;;) {
     const remainingMs = deadline === undefined ? undefined : deadline - clock.now()
@@ -103,7 +107,7 @@ export async function renewLeaseOnce(
 }
 
 interface RenewalOptions extends Pick<CallOptions, 'signal' | 'deadlineMs'> {
-  /** How long each answer may take. */
+  /** The timeout of each response. */
   timeoutMs: number
 }
 
@@ -112,7 +116,7 @@ interface Renewal {
   sentAt: ClockReading
 }
 
-/** The answers of one stream, a request before each. */
+/** Sends renewals on one stream and yields their responses. */
 async function* renewals(
   calls: Calls,
   leaseId: string,
@@ -121,20 +125,23 @@ async function* renewals(
   const { clock } = calls
   const stream = calls.stream(keepAlivePath, { ...options, needsLeader: true })
   const responses = stream[Symbol.asyncIterator]()
-  // One for all pauses: signals that are put together are remembered for as long as their sources.
+  // Create one signal for all delays, because a combined signal is retained for as long as its
+  // sources live.
   const stopSignal = calls.signal(options.signal)
   const request = LeaseKeepAliveRequest.encode({ ID: leaseId }).finish()
   try {
     for (;;) {
       const sentAt = readClocks(clock)
-      // Not awaited: it resolves when there is room, and a failure shows in the iteration.
+      // The write is not awaited: it only waits for buffer space, and a failure surfaces in the
+      // iteration.
       stream.write(request).catch(() => {})
       const timer = clock.after(timeoutMs, () => stream.abandon())
       const { done, value } = await responses.next().finally(() => timer.cancel())
       if (done) return
       const response = LeaseKeepAliveResponse.decode(value)
       yield { response, sentAt }
-      // A slow consumer costs nothing: what it took is part of the wait.
+      // Schedule from the time of the request, so that a slow consumer does not delay the next
+      // renewal.
       const nextAt = sentAt.now + (Number(response.TTL) * 1000) / 3
       await pause(calls, nextAt - clock.now(), { signal: stopSignal })
     }

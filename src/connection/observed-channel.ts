@@ -1,6 +1,5 @@
-// attempts.ts: tells whoever wants to know of every attempt of every call: where it went, how long
-// it took, how much was sent and received, and how it ended. A stream is one attempt, told at its
-// end.
+// This module wraps a gRPC channel so that every attempt of every call is reported: its endpoint,
+// duration, sizes and outcome. A stream counts as one attempt and is reported when it ends.
 
 import type { Clock } from '../platform/clock.js'
 import type { Channel, ClientStream } from '../protocol/grpc/client/channel.js'
@@ -8,13 +7,13 @@ import type { Channel, ClientStream } from '../protocol/grpc/client/channel.js'
 export type { Channel }
 
 export interface CallAttempt {
-  /** `/etcdserverpb.KV/Range` */
+  /** The gRPC method path, such as `/etcdserverpb.KV/Range`. */
   readonly path: string
-  /** The request; of a stream the first one. */
+  /** The encoded request, or the first message of a stream. */
   readonly request: Uint8Array
-  /** Counts from 1, and begins anew with each call. */
+  /** The attempt number within its call, starting at 1. */
   readonly attempt: number
-  /** host:port; undefined: there was no connection. */
+  /** The endpoint as host:port, or undefined if no connection was established. */
   readonly endpoint: string | undefined
   readonly durationMs: number
   readonly sentBytes: number
@@ -24,7 +23,7 @@ export interface CallAttempt {
 
 type AttemptTraffic = Pick<CallAttempt, 'request' | 'sentBytes' | 'receivedBytes'>
 
-/** The same channel, on which nothing goes unseen. */
+/** Returns a channel that forwards to `channel` and calls `onAttempt` after each attempt. */
 export function observedChannel(
   channel: Channel,
   { clock, onAttempt }: { clock: Clock; onAttempt(attempt: CallAttempt): void },

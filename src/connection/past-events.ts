@@ -1,23 +1,25 @@
-// past-events.ts: what happened to a range between two revisions that are both past, by a watch
-// that starts at the first one. The art is to know when all has come: a watch has no end.
+// This module reads the events of a key range between two past revisions, using a watch that starts
+// at the first one. A watch has no end, so the difficulty is knowing when all events have arrived:
 //
 //     watch from 10, up to 50      events 12, 13, 31, …      is 31 the last one before 50?
 //
-// An event at or behind 50 answers it. Else the server is asked, whenever it is silent for a while:
-// a progress answer says up to where there is nothing more to come. Before 3.4.25 and 3.5.8,
-// though, it overtakes events. But the answers for all watches of one stream stand in one queue,
-// and the server fills it by rounds, in which every watch that is behind has its turn. So there
-// another watch is begun that is sure to get an event, and when it has it the next one. Which watch
-// comes first in a round is left to chance, so that only the third event shows that the first watch
-// had a whole round in which it got nothing:
+// An event at or after revision 50 settles it. Otherwise, whenever the stream is idle, a progress
+// notification is requested, which gives the revision up to which all events have been sent. Before
+// etcd 3.4.25 and 3.5.8, however, such a notification can overtake events.
 //
-//     round 1      events 12, 13  │  other
-//     round 2               other │  events 31, 40        would be lost if two were enough
-//     round 3               other │  …
+// For those versions, probe watches are used instead. All watches of a stream share one response
+// queue, which the server fills in rounds that give every lagging watch a turn. A probe is a watch
+// that is certain to receive an event; when it has, the next probe starts. The order within a round
+// is random, so only the third probe event proves that the main watch received nothing for a whole
+// round:
 //
-// All events of a revision come in one answer, and of up to a thousand while the watch is behind.
-// etcd can cut it into fragments, which takes it the square of their events: 15 s for one deletion
-// of 100,000 keys. So they are asked for only behind an answer that is too large to be taken whole.
+//     round 1      events 12, 13  │  probe
+//     round 2               probe │  events 31, 40        would be missed after two probes
+//     round 3               probe │  …
+//
+// A response contains all events of a revision, and of up to 1,000 revisions while the watch lags.
+// etcd can fragment it, but that takes quadratic time: 15 s for one deletion of 100,000 keys.
+// Fragments are therefore requested only after a response has exceeded the size limit.
 
 import type { Clock, Timer } from '../platform/clock.js'
 import {
@@ -39,37 +41,57 @@ import { pause } from './retry.js'
 
 export interface PastSpan {
   range: KeyRange
-  /** First and last revision; both are in it, and the last one is no older than the first. */
+  /**
+   * The first revision. Both `from` and `to` are inclusive, and `to` must not be less than `from`.
+   */
   from: number
   to: number
-  /** There is an event at `to` or behind it. Nobody needs to ask for the end, which costs a lot. */
+  /**
+   * Set this if an event is known to exist at or after `to`. It skips the expensive detection of
+   * the end.
+   */
   isLastKnown?: boolean
-  /** Fails where only silence would tell the end, after which there may be more. */
+  /**
+   * Throws if the end could only be guessed from an idle stream, in which case events might be
+   * missing.
+   */
   needsEnd?: boolean
 }
 
 export interface PastOptions {
-  /** How long the server may take until something comes from it. */
+  /** The longest time to wait for the next response from the server. */
   deadlineMs?: number | undefined
   signal?: AbortSignal | undefined
 }
 
-/** How long the server is silent before it is asked. etcd lets watches catch up every 100 ms. */
+/**
+ * How long the stream is idle before the end is checked for. etcd serves lagging watches every 100
+ * ms.
+ */
 const idleMs = 50
 
-/** Before another stream when one broke. */
+/** The delay before a broken stream is reopened. */
 const retryDelayMs = 100
 
-/** Of an answer that is no fragment. A deletion of a million keys has less. */
+/** The size limit of an unfragmented response. A deletion of a million keys stays below it. */
 const maxResponseBytes = 64 * 1024 * 1024
 
-/** Events of other watches, with none of this one between them, after which there is none left. */
+/**
+ * This many probe events, with no event of the main watch between them, prove that it has no events
+ * left.
+ */
 const requiredProbeEvents = 3
 
-/** Who may not read the whole store cannot have the other watches; so much silence has to do. */
+/**
+ * A user who cannot read all keys cannot create probes, so this many rejected probes without an
+ * event count as the end.
+ */
 const maxRejectedProbes = 10
 
-/** Throws CompactedError when events of the span are gone. */
+/**
+ * Yields the events of the span in order. Throws CompactedError if some of them have been
+ * compacted.
+ */
 export async function* pastEvents(
   calls: Calls,
   span: PastSpan,
@@ -92,7 +114,7 @@ export async function* pastEvents(
     const messages = stream[Symbol.asyncIterator]()
     const next = (): Promise<IteratorResult<Buffer>> => {
       const message = messages.next()
-      message.catch(() => {}) // Seen below, unless the end comes first.
+      message.catch(() => {}) // The rejection is handled below, unless the span ends first.
       return message
     }
     try {
@@ -110,8 +132,10 @@ export async function* pastEvents(
         }
         const changes = tracker.handleResponse(parseWatchResponse(received.value), stream)
         if (changes.length > 0) yield changes
-        lastResponseAt = clock.now() // The reader's time is not the server's.
-        // Not before: the next answer may be as large, and is on its way without being asked for.
+        // The time spent in the consumer does not count against the server.
+        lastResponseAt = clock.now() 
+        // Read on only now, because the next response may be just as large and is already on its
+        // way.
         pending = next()
       }
     } catch (error) {
@@ -131,7 +155,7 @@ export async function* pastEvents(
   }
 }
 
-/** How a stream ends when its connection or its server goes away. */
+/** The status codes with which a stream ends when its connection or server is lost. */
 const resumableCodes: ReadonlySet<number> = new Set([
   Status.unavailable,
   Status.internal,
@@ -139,24 +163,33 @@ const resumableCodes: ReadonlySet<number> = new Set([
   Status.aborted,
 ])
 
-/** What has come, and whether that is all. */
+/** Tracks which events have been delivered and detects when the span is complete. */
 class SpanTracker {
   isDone = false
   readonly #span: PastSpan
-  /** The first revision that was not handed on as a whole, and how many of its events were. */
+  /**
+   * The first revision that has not been delivered completely, and the number of its events that
+   * have been.
+   */
   #nextRevision: number
   #deliveredCount = 0
-  /** Events that come a second time, on another stream. */
+  /** The number of already delivered events that a new stream will send again. */
   #duplicateCount = 0
-  /** Of the watch that this is about, on the current stream. */
+  /** The ID of the main watch on the current stream. */
   #watchId: string | undefined
-  /** Whether the server is asked for progress; undefined: it was not asked for anything. */
+  /**
+   * Whether the end is detected by progress requests rather than probes. Undefined until the first
+   * check.
+   */
   #usesProgress: boolean | undefined
-  /** Another watch waits for its event. */
+  /** Whether a probe is waiting for its event. */
   #isProbePending = false
-  /** The last one that got it; more may come to it until it is gone. */
+  /** The last probe that received its event. It may receive more until it is canceled. */
   #lastProbeId: string | undefined
-  /** Other watches that got theirs, and those that were refused, since this one had an event. */
+  /**
+   * The number of probes that received an event, and that were rejected, since the main watch's
+   * last event.
+   */
   #probeEventCount = 0
   #rejectedProbeCount = 0
 
@@ -174,7 +207,7 @@ class SpanTracker {
     startWatch(stream, { ...this.#span.range, fragment }, this.#nextRevision)
   }
 
-  /** Is there anything left? To be called when nothing comes. */
+  /** Sends a progress request or starts a probe. Call it when the stream is idle. */
   checkForEnd(stream: ClientStream, { isProgressInOrder }: { isProgressInOrder: boolean }): void {
     this.#usesProgress = isProgressInOrder
     if (isProgressInOrder) send(stream, { progress_request: {} })
@@ -198,7 +231,7 @@ class SpanTracker {
     return []
   }
 
-  /** Those that are new and in the span. */
+  /** Returns the changes that are within the span and have not been delivered yet. */
   #acceptEvents(changes: readonly Change[], isFragment: boolean): Change[] {
     this.#probeEventCount = 0
     this.#rejectedProbeCount = 0
@@ -217,7 +250,7 @@ class SpanTracker {
       newChanges.push(change)
     }
     const last = changes.at(-1)?.revision ?? 0
-    // All events of one revision come in one answer, which may be in fragments.
+    // All events of a revision are in one response, but that response may be fragmented.
     this.isDone = last > to || (last === to && !isFragment)
     return newChanges
   }
@@ -227,7 +260,7 @@ class SpanTracker {
       this.#isProbePending = false
       this.#rejectedProbeCount++
       this.isDone = this.#rejectedProbeCount >= maxRejectedProbes
-      // Not sooner: an event at the last revision may still tell the end.
+      // Do not throw earlier, because an event at the last revision may still mark the end.
       if (this.isDone && this.#span.needsEnd) throw new EtcdError('permissionDenied')
     }
     if (!hasEvent || rest.watch_id === this.#lastProbeId) return
@@ -244,7 +277,8 @@ const startWatch = (stream: ClientStream, request: DeepPartial<WatchCreateReques
   send(stream, { create_request: { ...request, start_revision: String(from) } })
 
 function send(stream: ClientStream, request: DeepPartial<WatchRequest>): void {
-  // Not awaited: it resolves when there is room, and a failure shows in the answers.
+  // The write is not awaited: it only waits for buffer space, and a failure surfaces in the
+  // responses.
   stream.write(WatchRequest.encode(WatchRequest.fromPartial(request)).finish()).catch(() => {})
 }
 
@@ -256,7 +290,7 @@ function cancellationError(response: WatchResponse): Error {
   return code === undefined ? new Error(reason) : new EtcdError(code)
 }
 
-/** By the version of the server; one that does not tell it is taken for an old one. */
+/** Decides by the server's version. A server that does not report it is treated as an old one. */
 async function isProgressInOrder(calls: Calls, deadlineMs: number): Promise<boolean> {
   const options = Number.isFinite(deadlineMs) ? { deadlineMs } : {}
   const path = '/etcdserverpb.Maintenance/Status'
@@ -264,7 +298,10 @@ async function isProgressInOrder(calls: Calls, deadlineMs: number): Promise<bool
   return hasOrderedProgress(response === undefined ? '' : StatusResponse.decode(response).version)
 }
 
-/** Whether a server of this version says how far a watch is behind all events up to there. */
+/**
+ * Returns whether this etcd version sends a progress notification only after all events up to its
+ * revision.
+ */
 export function hasOrderedProgress(version: string): boolean {
   const [major = 0, minor = 0, patch = 0] = version
     .split('.')
@@ -273,7 +310,7 @@ export function hasOrderedProgress(version: string): boolean {
   return minor === 5 ? patch >= 8 : minor === 4 && patch >= 25
 }
 
-/** What comes in that time; undefined: nothing does. */
+/** Returns the result of `pending`, or undefined if it does not settle within `ms`. */
 async function withTimeout<T>(
   clock: Clock,
   pending: Promise<T>,

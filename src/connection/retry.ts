@@ -1,14 +1,13 @@
-// retry.ts: which failed calls are sent again, and after how long. A read may be repeated whenever
-// the server was unavailable or out of time; a write only when it is certain that nothing came of
-// it, so that nothing is ever done twice:
+// This module decides which failed calls are retried, and after what delay. A read is retried
+// whenever the server was unavailable or timed out. A write is retried only if it certainly had no
+// effect, so that it is never applied twice:
 //
-// - No handler saw it: the connection was refused, or the server sent the call back unread.
-// - The member knew of no leader. Writes ask for one (the header `hasleader`), so that a member
-//   without one refuses them before it puts anything into its log. They wait for a leader until
-//   their deadline.
-// - A learner refused it, or a member whose disk is full.
+// - No handler saw it: the connection was refused, or the server rejected the call unread.
+// - The member had no leader. Writes send the `hasleader` header, so that such a member rejects
+//   them before appending anything to its log. They wait for a leader until their deadline.
+// - A learner, or a member with a full disk, rejected it.
 //
-// Source: etcd's Go client, whose limits are kept.
+// The limits are those of etcd's Go client.
 
 import type { Clock } from '../platform/clock.js'
 import type { Random } from '../platform/random.js'
@@ -16,35 +15,47 @@ import { EtcdError, etcdErrorCode } from '../protocol/etcd/rpc-errors.js'
 import { RpcError, Status } from '../protocol/grpc/status.js'
 import { ContextError, isDeadlineExceeded } from './errors.js'
 
-/** Attempts of one call, the first included. With the pauses: 2.5 s for one endpoint. */
+/**
+ * The maximum number of attempts, including the first. With the delays, that is 2.5 s for one
+ * endpoint.
+ */
 const maxAttempts = 100
 
-/** Between attempts, give or take a tenth, so that clients do not come back in step. */
+/** The delay between attempts. It has 10% jitter, so that clients do not retry in lockstep. */
 const retryDelayMs = 25
 
-/** A cluster elects a leader within seconds, or has to wait for a person. */
+/**
+ * The backoff limit while there is no leader. An election takes seconds, unless an operator has to
+ * intervene.
+ */
 const maxLeaderBackoffMs = 400
 
 interface RetryDeps {
   clock: Clock
   random: Random
   endpointCount: number
-  /** The endpoint in use answered, but cannot serve: the next attempt goes elsewhere. */
+  /**
+   * Sends the next attempt to another endpoint, because the current one responds but cannot serve
+   * the call.
+   */
   switchAddress(): void
 }
 
 interface RetryOptions {
   /** Whether the call may reach a server twice. */
   isRepeatable: boolean
-  /** Members without a leader were told to refuse the call. */
+  /** Whether the call instructs members without a leader to reject it. */
   needsLeader?: boolean
   deadline?: number | undefined
   /**
-   * Aborted once nobody waits any more. Asked for after a failure only: it may be put together of
-   * several, and those that live long remember what they were put into.
+   * Returns the signal that cancels the retries. It is called only after a failure, because it may
+   * create a combined signal, which its long-lived sources retain.
    */
   signal?(): AbortSignal
-  /** Called after a failure; true: the reason is gone (a new token), the call may be repeated. */
+  /**
+   * Called after a failure. Returns true if it has removed the cause, for example by renewing the
+   * token, so that the call can be retried.
+   */
   recover?(error: unknown): Promise<boolean>
 }
 
@@ -56,7 +67,8 @@ export async function withRetry<T>(
   const { clock, random, endpointCount } = deps
   const { deadline, isRepeatable, needsLeader } = options
   const isPastDeadline = () => deadline !== undefined && clock.now() >= deadline
-  // With several endpoints most of a round goes without pause: another one may answer at once.
+  // With several endpoints, try a majority of them without a delay, because another one may respond
+  // immediately.
   const attemptsPerDelay = Math.floor(endpointCount / 2) + 1
   let leaderBackoffMs = retryDelayMs
   let previousError: unknown
@@ -91,7 +103,10 @@ export async function withRetry<T>(
 const isLeaderless = (error: unknown): boolean =>
   error instanceof RpcError && etcdErrorCode(error.details) === 'noLeader'
 
-/** For a call that would have been sent again. The reason why is its cause, or was the last one. */
+/**
+ * Returns the error for a call whose deadline passed before it could be retried. Its cause is the
+ * most informative failure.
+ */
 function deadlineError(error: unknown, previousError: unknown): unknown {
   if (error instanceof RpcError && isDeadlineExceeded(error)) {
     const isExplained = error.cause !== undefined || previousError === undefined
@@ -103,28 +118,30 @@ function deadlineError(error: unknown, previousError: unknown): unknown {
 
 function isRetryable(error: unknown, isRepeatable: boolean, endpointCount: number): boolean {
   if (!(error instanceof RpcError)) return false
-  // Not every call that nobody saw has a chance: a request over the size limit stays over it.
+  // Not every unprocessed call is worth retrying: a request over the size limit would fail again.
   if (error.unprocessed && error.code === Status.unavailable) return true
-  // These members refuse before they do anything; another endpoint may serve.
+  // These members reject the call before doing anything, and another endpoint may serve it.
   const reason = etcdErrorCode(error.details)
   if (reason === 'notSupportedForLearner' || reason === 'diskFull') return endpointCount > 1
-  // The server has time limits of its own; what is left of the caller's is for another attempt.
+  // The server has its own timeouts, so the rest of the caller's time can be used for another
+  // attempt.
   return isRepeatable && (error.code === Status.unavailable || isDeadlineExceeded(error))
 }
 
-/** Whether a server said so itself, not the transport on the way to it. */
+/** Returns whether the error came from an etcd server rather than from the transport. */
 const isEtcdServerError = (error: unknown): boolean =>
   error instanceof RpcError && etcdErrorCode(error.details) !== undefined
 
+/** Returns `ms` changed by a random amount of up to 10% in either direction. */
 export function withJitter(ms: number, random: Random): number {
   const steps = 1000
   return ms * (0.9 + (0.2 * random.below(steps + 1)) / steps)
 }
 
-/** Timers hold 31 bits of milliseconds; who waits for longer is woken early. */
+/** A timer delay must fit into 31 bits, so longer waits end early. */
 const maxWaitMs = 2 ** 30
 
-/** Waits, at most until the deadline. Throws a ContextError when the signal is aborted. */
+/** Waits for `ms`, but not past the deadline. Throws a ContextError if the signal is aborted. */
 export function pause(
   { clock }: { clock: Clock },
   ms: number,
@@ -140,7 +157,7 @@ export function pause(
       signal?.removeEventListener('abort', abort)
       resolve()
     })
-    // Somebody waits for what comes after, and there may be no connection to keep us alive.
+    // Keep the process alive during the wait, since there may be no open connection that does so.
     timer.hold?.()
     if (signal?.aborted) abort()
     else signal?.addEventListener('abort', abort, { once: true })

@@ -1,5 +1,5 @@
-// server-stream.ts: answers of any size: ranges and snapshots that come in pieces, and many small
-// ranges for the price of one call.
+// This module implements bulk reads: ranges and snapshots that the server streams in chunks, and
+// many small ranges in a single call.
 import * as rpc from '../protocol/etcd/gen/rpc.js'
 import { readVarint, varintEnd } from '../protocol/etcd/varint.js'
 import { type FieldSpan, locateField } from '../protocol/etcd/wire.js'
@@ -9,13 +9,13 @@ import { withFailedCall } from './errors.js'
 import { withRetry } from './retry.js'
 
 export interface StreamedOptions extends CallOptions {
-  /** What comes is valid only until the next is asked for: the memory is then used again. */
+  /** Reuses buffers: each chunk is then valid only until the next one is requested. */
   isLent?: boolean
 }
 
 /**
- * The messages of a call that has one request and a stream of answers. Opening it is a read and is
- * retried; once a message has come the stream must last, for another one would begin anew.
+ * Yields the messages of a server-streaming call. Opening the stream is retried like a read. After
+ * the first message it is not, because a new stream would start from the beginning.
  */
 async function* serverMessages(
   calls: Calls,
@@ -60,8 +60,9 @@ async function* serverMessages(
 }
 
 /**
- * One range in pieces, each an undecoded RangeResponse. Put together, field after field, they are
- * the answer that Range would have given: pairs in every piece, header and count in the last.
+ * Yields one range in chunks, each an encoded RangeResponse. Their concatenation is the response
+ * that Range would have returned: every chunk has key-values, and the last one has the header and
+ * count.
  */
 export async function* streamRange(
   calls: Calls,
@@ -75,7 +76,7 @@ export async function* streamRange(
   }
 }
 
-/** Content of RangeStreamResponse{1 range_response}: a tag, a length, and the rest. */
+/** Extracts `range_response` (field 1, the only one) from an encoded RangeStreamResponse. */
 function unwrapRangeResponse(message: Buffer): Buffer {
   if (message.length === 0) return message
   const offset = varintEnd(message, 1, message.length)
@@ -97,10 +98,13 @@ export async function* streamSnapshot(
   }
 }
 
-/** Fields of a TxnResponse and of its ResponseOps. */
+/** The protobuf tags of TxnResponse.responses and ResponseOp.response_range. */
 const tags = { responses: 0x1a, range: 0x0a } as const
 
-/** The undecoded answers of a transaction that only reads. @throws RangeError if damaged */
+/**
+ * Reads several ranges in one read-only transaction and returns their encoded responses. Throws a
+ * RangeError if the response is malformed.
+ */
 export async function manyRanges(
   calls: Calls,
   requests: readonly rpc.DeepPartial<rpc.RangeRequest>[],

@@ -1,14 +1,14 @@
-// system-authorities.ts: whom this machine trusts to vouch for servers, where no --cacert says it.
-// The places are those of Go's clients: on Linux and other Unix systems one file, the first that is
-// there, and every file in some folders; SSL_CERT_FILE and SSL_CERT_DIR name others. macOS and
-// Windows have a store that newer versions of Node can read. Loaded only for TLS.
+// This module loads the system's trusted certificate authorities, for TLS connections without
+// --cacert. It uses the same locations as Go: on Linux and other Unix systems, the first bundle
+// file that exists and every file in certain directories, unless SSL_CERT_FILE or SSL_CERT_DIR
+// override them. On macOS and Windows, newer versions of Node.js can read the system store.
 import { readdir, readFile, readlink } from 'node:fs/promises'
 import path from 'node:path'
 import { normalizePem, pemBlocks } from '../protocol/grpc/tls/pem.js'
 
 export type Environment = Readonly<Record<string, string | undefined>>
 
-/** Debian, Fedora, openSUSE, OpenELEC, RHEL, Alpine. */
+/** The bundle files of Debian, Fedora, openSUSE, OpenELEC, RHEL and Alpine. */
 const bundleFiles = [
   '/etc/ssl/certs/ca-certificates.crt',
   '/etc/pki/tls/certs/ca-bundle.crt',
@@ -19,7 +19,10 @@ const bundleFiles = [
 ]
 const certificateDirs = ['/etc/ssl/certs', '/etc/pki/tls/certs']
 
-/** A PEM text. Undefined where the machine has no store: Node's own list is then as good. */
+/**
+ * Returns the certificates as PEM text, or undefined if the system has none, in which case Node's
+ * built-in list applies.
+ */
 export async function loadSystemAuthorities(env: Environment): Promise<string | undefined> {
   const { SSL_CERT_FILE: file, SSL_CERT_DIR: dirs, NODE_EXTRA_CA_CERTS: extra } = env
   const isOverridden = Boolean(file || dirs)
@@ -30,14 +33,14 @@ export async function loadSystemAuthorities(env: Environment): Promise<string | 
   ]
   const certificates = new Set(texts.flatMap((text) => pemBlocks(text, 'CERTIFICATE')))
   if (certificates.size === 0 && !isOverridden) return undefined
-  // What Node is told to trust beside its own list is trusted beside the machine's, too.
+  // NODE_EXTRA_CA_CERTS extends Node's built-in list, so it extends the system's list too.
   const extraCertificates = extra ? pemBlocks(await readPem(extra), 'CERTIFICATE') : []
   return [...new Set([...certificates, ...extraCertificates])].join('')
 }
 
 /**
- * Since Node 22.15 there is a way to the store of macOS and of Windows. Not an import: bundles know
- * only what modules have on the version of Node that made them.
+ * Reads the macOS or Windows store, which needs Node.js 22.15. The function is looked up at run
+ * time, because a bundle knows only the exports of the Node.js version that built it.
  */
 function readSystemStore(): string[] | undefined {
   if (process.platform !== 'darwin' && process.platform !== 'win32') return undefined
@@ -56,7 +59,7 @@ async function readFirstPem(names: readonly string[]): Promise<string> {
   return ''
 }
 
-/** Of the folder's files, those left out that are only other names for one in the same folder. */
+/** Reads the files in a directory, skipping symbolic links to other files in the same directory. */
 async function readPemDirectory(dir: string): Promise<string[]> {
   const entries = await readdir(dir, { withFileTypes: true }).catch(() => [])
   return Promise.all(
@@ -68,6 +71,6 @@ async function readPemDirectory(dir: string): Promise<string[]> {
   )
 }
 
-/** Empty for what cannot be read: as in Go, that is no error. */
+/** Returns an empty string for a file that cannot be read. As in Go, that is not an error. */
 const readPem = async (file: string): Promise<string> =>
   normalizePem(await readFile(file).catch(() => Buffer.alloc(0)))

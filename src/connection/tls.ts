@@ -1,5 +1,5 @@
-// tls.ts: the PEM files of --cert, --key and --cacert, read and checked before anything is
-// dialled, with etcdctl's texts. Loaded only when a TLS setting is given.
+// This module reads and validates the PEM files of --cert, --key and --cacert before dialing, and
+// reports problems with etcdctl's error texts. It is loaded only when TLS is used.
 import { createPrivateKey, X509Certificate } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
@@ -11,7 +11,7 @@ import type { Symptom } from './diagnosis/diagnosis.js'
 import { ConnectionError, FileError } from './errors.js'
 import type { Environment } from './system-authorities.js'
 
-/** Throws a ConnectionError of exit code 128. */
+/** Reads and validates the TLS files. Throws a ConnectionError with exit code 128. */
 export async function readTls(tls: TlsSettings): Promise<TlsOptions> {
   for (const option of ['cert', 'key', 'cacert'] as const) {
     if (tls[option] === '') throw tlsError(`empty string is passed to --${option} option`)
@@ -24,7 +24,10 @@ export async function readTls(tls: TlsSettings): Promise<TlsOptions> {
   }
 }
 
-/** The settings with the machine's authorities, unless they name some or need none. */
+/**
+ * Adds the system's certificate authorities, unless the options name their own or skip
+ * verification.
+ */
 export async function withAuthorities(options: TlsOptions, env: Environment): Promise<TlsOptions> {
   if (options.ca !== undefined || options.insecureSkipVerify) return options
   const { loadSystemAuthorities } = await import('./system-authorities.js')
@@ -62,8 +65,8 @@ async function readKeyPair({ cert, key }: TlsSettings): Promise<Pick<TlsOptions,
 
 async function readAuthorities(file: string): Promise<string> {
   const pem = await readPem(file)
-  // Go takes such a file for an empty list of authorities, and then no server can be verified:
-  // every call runs into its deadline. The reason is known here, so it is said here.
+  // Go treats a file without certificates as an empty list of authorities, so every call then times
+  // out. Report the real cause here instead.
   firstCertificate(pem, file)
   return pem
 }
@@ -81,7 +84,7 @@ function firstCertificate(pem: string, file: string): X509Certificate {
   return first
 }
 
-/** Programs may have the text itself, which no file name looks like. */
+/** Reads a PEM file. Library users may pass the PEM text itself in place of a path. */
 async function readPem(file: string): Promise<string> {
   if (file.includes('-----BEGIN ')) return normalizePem(Buffer.from(file))
   try {
@@ -103,7 +106,9 @@ const unusableFileError = (kind: PemKind, file: string): FileError =>
 const fileError = (symptom: Symptom, file: string | undefined, cause?: unknown): FileError =>
   new FileError({ symptom, facts: { file: displayName(file ?? '') } }, cause)
 
-/** Programs may have given the text itself. */
+/**
+ * Returns the name to show in messages, which must not be the PEM text that a library user passed.
+ */
 const displayName = (file: string): string => (file.includes('-----BEGIN ') ? 'the text' : file)
 
 function wrongPemError(pem: string, kind: PemKind, file: string): ConnectionError {
@@ -131,9 +136,9 @@ const tlsError = (message: string, cause?: unknown): ConnectionError =>
   new ConnectionError(message, { exitCode: 128, ...(cause !== undefined && { cause }) })
 
 /**
- * Certificates are renewed while programs run: what their files say now, read again before each
- * connection is dialled. What cannot be used, as a key without its new certificate yet, leaves
- * things as they were, and the object is the same as before.
+ * Returns a function that rereads the TLS files before each dial, since certificates are renewed
+ * while programs run. If the files are unchanged or unusable, such as a new key whose certificate
+ * has not been written yet, it returns the same object as before.
  */
 export function createTlsReloader(
   { cert, key, cacert: ca }: TlsSettings,
@@ -152,13 +157,13 @@ export function createTlsReloader(
       const next: TlsOptions = { ...current, ...Object.fromEntries(contents) }
       if (hasChanged && isMatchingKeyPair(next)) current = next
     } catch {
-      // Half written, or gone for a moment.
+      // A file is half written or briefly missing, so keep the previous options.
     }
     return current
   }
 }
 
-/** Programs may have given the text itself. */
+/** Returns whether a setting is a path rather than PEM text. */
 const isFile = (file: string | undefined): boolean =>
   file !== undefined && !file.includes('-----BEGIN ')
 

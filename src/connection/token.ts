@@ -1,5 +1,6 @@
-// token.ts: name and password for a token, which then travels with every call. Loaded only when
-// there is a user. A cluster without authentication is no error: the calls go without a token.
+// This module exchanges a user name and password for an auth token, which is then sent with every
+// call. It is loaded only when there is a user. A cluster without authentication is not an error:
+// calls are then sent without a token.
 import { AuthenticateRequest, AuthenticateResponse } from '../protocol/etcd/gen/rpc.js'
 import { etcdErrorCode } from '../protocol/etcd/rpc-errors.js'
 import { RpcError } from '../protocol/grpc/status.js'
@@ -9,10 +10,13 @@ export interface User {
   password: string
 }
 
-/** Sends the bytes of one call by path; the caller bounds it and names its errors. */
+/**
+ * Sends one encoded request. The implementation applies the timeout, and the caller of
+ * `authenticate` converts errors.
+ */
 export type SendRequest = (path: string, request: Uint8Array) => Promise<Buffer>
 
-/** A token, or undefined where authentication is not enabled. */
+/** Returns a token, or undefined if authentication is not enabled. */
 export async function authenticate(user: User, send: SendRequest): Promise<string | undefined> {
   const request = AuthenticateRequest.encode({ name: user.name, password: user.password }).finish()
   try {

@@ -1,20 +1,22 @@
-// watch-stream.ts: one watch that outlives its connections. Each time the stream breaks another
-// one is opened that starts behind the last event seen, so that none is lost and none comes twice.
+// This module implements a watch that survives reconnects. When the stream breaks, a new one starts
+// after the last event received, so every event is delivered exactly once.
 //
-// Where to start again is the whole art. The header of an answer tells the store's revision when
-// the answer was built; while a watch catches up with history that is ahead of events still to
-// come, so it is never used for answers with events:
+// The difficulty is choosing that start revision. A response header has the store's revision at the
+// time when the response was built. While a watch catches up, that is ahead of events that are
+// still to come, so the header of a response with events is never used:
 //
 //     store at 5000, watch from 1
-//     answer: header 5000, events 1 … 1000      start again at 1001, not at 5001
+//     response: header 5000, events 1 … 1000      resume at 1001, not at 5001
 //
-// Events of one revision come in one answer (its fragments are joined here), so the last event's
-// revision + 1 is safe. Without events two answers are safe: the first one of a watch from "now",
-// and a progress notification that names this watcher, which the server sends only when nothing
-// is on its way. It does so every ten minutes, and history may be compacted every five: a watch
-// asks by itself, so that it need not begin anew after a break. The answer names no watcher (-1),
-// and servers before 3.4.25 send it while events are still to come. So what it says counts once the
-// next one is here: by then those have come, too.
+// All events of a revision are in one response (fragments are joined here), so the last event's
+// revision + 1 is safe. Two responses without events are also safe: the first one of a watch from
+// "now", and a progress notification with this watch's ID, which the server sends only when no
+// events are pending.
+//
+// The server sends those every ten minutes, but history may be compacted every five, so the watch
+// also requests progress itself in order to stay resumable. The reply has watch ID -1, and servers
+// before 3.4.25 send it while events are still pending. Its revision is therefore trusted only when
+// the next reply arrives, by which time those events have arrived too.
 
 import type { Timer } from '../platform/clock.js'
 import { WatchRequest, WatchResponse } from '../protocol/etcd/gen/rpc.js'
@@ -28,15 +30,23 @@ import { pause, withJitter } from './retry.js'
 
 const watchPath = '/etcdserverpb.Watch/Watch'
 
-/** Pauses between streams that break at once double up to this: a dead server is not hammered. */
+/**
+ * The backoff between streams that fail immediately doubles up to this limit, to avoid flooding a
+ * dead server.
+ */
 const maxBackoffMs = 1000
 const minBackoffMs = 10
 
-/** How often a watch asks how far it is: a thirtieth of its age, within these limits. */
+/**
+ * The interval between progress requests is a thirtieth of the watch's age, within these limits.
+ */
 const minProgressIntervalMs = 1000
 const maxProgressIntervalMs = 60_000
 
-/** watch_id of an answer that is about no one watcher: a refused create, a requested progress. */
+/**
+ * The `watch_id` of responses that belong to no single watch: a rejected create, or requested
+ * progress.
+ */
 const noWatchId = '-1'
 
 export function createWatch(calls: Calls, create: WatchCreate, options: WatchOptions = {}): Watch {
@@ -50,23 +60,28 @@ export function createWatch(calls: Calls, create: WatchCreate, options: WatchOpt
 class WatchSession {
   readonly #calls: Calls
   readonly #create: WatchCreate
-  /** Of the caller and of the connection: with neither is there anything to resume for. */
+  /**
+   * Aborted when the caller cancels or the connection closes. The watch is not resumed after that.
+   */
   readonly #signal: AbortSignal
   readonly #waitsForLeader: boolean
   readonly #onResume: ((revision: bigint) => void) | undefined
   readonly #decode: (message: Buffer) => WatchResponse
   #stream: ClientStream | undefined
-  /** The watcher's id on the current stream; undefined until the server has created it. */
+  /** The watch ID on the current stream, or undefined until the server has created the watch. */
   #watchId: string | undefined
-  /** First revision that the consumer has not seen; 0: from now, and "now" is not settled yet. */
+  /**
+   * The first revision that the consumer has not seen. 0 means from now, until the server reports
+   * its revision.
+   */
   #nextRevision: bigint
-  /** The consumer has had its created answer; it gets no second one. */
+  /** Whether the consumer has received the `created` response, which is delivered only once. */
   #isCreatedDelivered = false
-  /** A progress request that came while there was no watcher to ask for. */
+  /** Whether a progress request is waiting for the watch to be created. */
   #isProgressDeferred = false
-  /** Progress requests of the consumer that the stream has not answered. */
+  /** The number of the consumer's progress requests that have no response yet. */
   #pendingProgressCount = 0
-  /** What the last answer without a watcher said, and when. */
+  /** The revision and arrival time of the last requested progress notification. */
   #lastProgress: { revision: bigint; receivedAt: number } | undefined
   #backoffMs = minBackoffMs
   readonly #startedMs: number
@@ -97,7 +112,7 @@ class WatchSession {
         await stream.write(progressRequest)
       }
     } catch {
-      // The stream broke: the one that takes its place asks.
+      // The stream broke, so the next stream sends the request.
       this.#isProgressDeferred = true
     }
   }
@@ -105,7 +120,8 @@ class WatchSession {
   async *responses(): AsyncGenerator<WatchResponse, void, undefined> {
     while (!this.#signal.aborted) {
       try {
-        // A watch that ended properly had its last answer; a stream that only ended is broken.
+        // A watch ends properly only with a `canceled` response. A stream that just ends is treated
+        // as broken.
         if (yield* this.#readStream()) return
       } catch (error) {
         if (this.#signal.aborted) return
@@ -118,7 +134,7 @@ class WatchSession {
     }
   }
 
-  /** Yields the answers of one stream; returns true after the watch's last answer. */
+  /** Yields the responses of one stream. Returns true after the watch's final response. */
   async *#readStream(): AsyncGenerator<WatchResponse, boolean, undefined> {
     const stream = this.#calls.stream(watchPath, { signal: this.#signal, needsLeader: true })
     this.#stream = stream
@@ -129,7 +145,8 @@ class WatchSession {
     const progressTimer = this.#scheduleProgressRequests(stream)
     try {
       const create = { ...this.#create, start_revision: this.#nextRevision.toString() }
-      // Not awaited: it resolves when there is room, and a failure shows in the iteration.
+      // The write is not awaited: it only waits for buffer space, and a failure surfaces in the
+      // iteration.
       stream.write(encodeCreateRequest({ ...create, progress_notify: true })).catch(() => {})
       for await (const bytes of stream) {
         const fragment = this.#decode(bytes)
@@ -153,7 +170,7 @@ class WatchSession {
     }
   }
 
-  /** Notes the watcher's id; whether the consumer is to hear of it. */
+  /** Records the watch ID, and returns whether the response should be delivered to the consumer. */
   #handleCreated(created: WatchResponse): boolean {
     this.#watchId = created.watch_id
     if (this.#isProgressDeferred) {
@@ -189,7 +206,7 @@ class WatchSession {
     return { cancel: () => timer?.cancel() }
   }
 
-  /** Whether the consumer asked for this progress answer. */
+  /** Returns whether the consumer requested this progress notification. */
   #isRequestedProgress({ watch_id }: WatchResponse): boolean {
     if (watch_id !== noWatchId) return this.#create.progress_notify === true
     if (this.#pendingProgressCount === 0) return false
@@ -199,7 +216,7 @@ class WatchSession {
 
   #advance(response: WatchResponse): void {
     if (response.canceled) return
-    // The server was reached and serves: the next break is a new story.
+    // The server is responding, so reset the backoff.
     this.#backoffMs = minBackoffMs
     const last = response.events.at(-1)?.kv
     const revision = BigInt(response.header?.revision ?? '0')
@@ -216,12 +233,15 @@ class WatchSession {
     }
   }
 
-  /** Nothing up to this revision is missing. */
+  /** Records that all events up to `revision` have been received. */
   #advanceTo(revision: bigint): void {
     if (revision >= this.#nextRevision) this.#nextRevision = revision + 1n
   }
 
-  /** A create that was refused for its token, which is a new one now. */
+  /**
+   * Returns true if the create was rejected because of the token and the token has now been
+   * renewed.
+   */
   async #renewTokenIfRejected(response: WatchResponse): Promise<boolean> {
     const [, details] = /^rpc error: code = \w+ desc = (.*)$/s.exec(response.cancel_reason) ?? []
     if (details === undefined) return false
@@ -241,12 +261,12 @@ class WatchSession {
     const { clock, random } = this.#calls
     const ms = withJitter(this.#backoffMs, random)
     this.#backoffMs = Math.min(this.#backoffMs * 2, maxBackoffMs)
-    // Aborted meanwhile: the loop sees it.
+    // An abort is detected by the caller's loop.
     await pause({ clock }, ms, { signal: this.#signal }).catch(() => {})
   }
 }
 
-/** How a stream ends when its connection or its server goes away. */
+/** The status codes with which a stream ends when its connection or server is lost. */
 const resumableCodes: ReadonlySet<number> = new Set([
   Status.unavailable,
   Status.internal,
@@ -262,7 +282,7 @@ const isProgress = ({ created, canceled, events }: WatchResponse): boolean =>
 const encodeCreateRequest = (create: WatchCreate): Uint8Array =>
   WatchRequest.encode(WatchRequest.fromPartial({ create_request: create })).finish()
 
-/** The one answer that the server cut into pieces. */
+/** Joins the fragments of one response. */
 function joinFragments(fragments: readonly WatchResponse[]): WatchResponse {
   const [first] = fragments
   if (first === undefined) throw new Error('an answer has at least one piece')
@@ -270,7 +290,7 @@ function joinFragments(fragments: readonly WatchResponse[]): WatchResponse {
   return { ...first, fragment: false, events: fragments.flatMap(({ events }) => events) }
 }
 
-/** A failure of the stream as the last answer of the watch. */
+/** Converts a stream failure into the final, `canceled` response of the watch. */
 function canceledResponse(error: unknown): WatchResponse {
   if (!(error instanceof RpcError || error instanceof EtcdError)) throw error
   return WatchResponse.fromPartial({ canceled: true, watch_id: '-1', cancel_reason: error.message })

@@ -1,7 +1,8 @@
-// whole-range.ts: all of a range of any size as undecoded answers. The first one is small, so that
-// its lines are there at once; most ranges have no more. The rest comes as a stream where the
-// server has one (from 3.7 on), which finds the next pairs while the last ones are worked on. Else
-// it comes in pages. A stream that breaks goes on behind the last key.
+// This module reads a range of any size as a sequence of encoded RangeResponses. The first page is
+// small so that output appears immediately, and for most ranges it is the only one. The rest is
+// streamed if the server supports that (etcd 3.7 and later), which lets it fetch the next keys
+// while the client processes the last ones; otherwise it is read in pages. A broken stream resumes
+// after the last key.
 
 import type { Clock } from '../platform/clock.js'
 import { KeyValueView } from '../protocol/etcd/key-value-view.js'
@@ -13,7 +14,10 @@ import type { KeyRange } from './key-range.js'
 
 type RangeConnection = Pick<Connection, 'rangeRaw' | 'rangeStream'>
 
-/** All calls must be of one revision: that is the business of the connection that is given. */
+/**
+ * Yields the whole range. The given connection is responsible for making all calls read at the same
+ * revision.
+ */
 export async function* readWholeRange(
   connection: RangeConnection,
   range: KeyRange,
@@ -26,12 +30,13 @@ export async function* readWholeRange(
       const isDone = yield* streamRemainder(connection, rangeAfterPage(range, page), options)
       if (isDone) return
     }
-    // Without streams the pages go on: each says how large the next one may be.
+    // The server cannot stream, so continue with pages, each of which determines the size of the
+    // next.
     isFirst = false
   }
 }
 
-/** Gives false if the server has no streams. */
+/** Streams the range. Returns false if the server does not support RangeStream. */
 async function* streamRemainder(
   connection: RangeConnection,
   range: KeyRange,
@@ -49,11 +54,12 @@ async function* streamRemainder(
     } catch (error) {
       if (error instanceof RpcError && error.code === Status.unimplemented) {
         if (remaining === range) return false
-        // An older member has taken over.
+        // The stream resumed on an older member that cannot stream.
         yield* rangePages(connection, remaining, options)
         return true
       }
-      // Its time is that of one page, and all of the range may take longer.
+      // Resume if there was progress, because the deadline is meant for one page and the whole
+      // range may take longer.
       if (lastMessage === undefined) throw error
       remaining = rangeAfterPage(remaining, {
         message: lastMessage,
@@ -74,10 +80,13 @@ function rangeAfterPage(
 
 interface PagesOptions {
   keysOnly: boolean
-  /** Of the first page. Who needs one page only never pays for a second. */
+  /**
+   * The key limit of the first page. A caller that needs only one page never causes a second
+   * request.
+   */
   maxKeys: number
   clock: Clock
-  /** Bounds the time of each page. */
+  /** The options for each page, including its deadline. */
   call: CallOptions
 }
 
@@ -85,20 +94,23 @@ interface RangePage extends RangeSummary {
   message: Buffer
 }
 
-// Servers before 3.7 count every key of the interval for each answer, so a million keys must come
-// in few pages; yet the first lines should be there at once, and pages of large values must fit
-// into memory. So the first page is small, and each page says how large the next one may be: by the
-// size of its pairs, and by the time that it took beyond that of the first. A page with values that
-// are larger than expected is refused at its first bytes and asked for with fewer keys.
+// The target size of a page. Servers before 3.7 count every key of the range for each response, so
+// a million keys must be read in few pages; yet output should start immediately, and pages of large
+// values must fit into memory. The first page is therefore small, and each page's size and extra
+// duration determine the key limit of the next. A page that turns out too large is rejected at its
+// first bytes and requested again with fewer keys.
 
 const targetPageBytes = 16 * 1024 * 1024
-/** Twice a page as planned, and room for the largest value that servers take by default. */
+/** Twice the target size, plus the largest value that servers accept by default. */
 const receiveMaxBytes = 2 * targetPageBytes + 2 * 1024 * 1024
 const maxGrowth = 16
-/** The next page is made so large that it takes about this much longer than the first. */
+/** The next page is sized to take about this much longer than the first. */
 const targetPageMs = 500
 
-/** Each page is read while the one before it is worked on, from the third on. */
+/**
+ * Yields a range in pages. From the third page on, each is fetched while the previous one is
+ * processed.
+ */
 export async function* rangePages(
   connection: Pick<Connection, 'rangeRaw'>,
   range: KeyRange,
@@ -116,7 +128,7 @@ export async function* rangePages(
       const page: RangePage = await next
       const isReadAhead = pageCount > 1 && page.metadata.more
       next = isReadAhead ? reader.nextPage() : undefined
-      // Seen when its turn comes, if it comes.
+      // The rejection is handled when this page is awaited, if it ever is.
       next?.catch(() => {})
       yield page
       if (page.metadata.more) next ??= reader.nextPage()
@@ -164,12 +176,12 @@ class PageReader {
 
   async #fetchMessage(): Promise<Buffer> {
     for (;;) {
-      // Kine, the etcd of k3s, refuses a limit for a single key.
+      // Kine, the etcd substitute of k3s, rejects a limit on a single-key request.
       const isSingleKey = (this.#range.range_end?.length ?? 0) === 0
       const limit = isSingleKey ? '0' : String(this.#maxKeys)
       const { keysOnly: keys_only, call, signal } = this.#options
       const request = { ...this.#range, limit, keys_only }
-      // One pair has to be taken as it is.
+      // A single key-value must be accepted whatever its size.
       const sizeLimit = this.#maxKeys > 1 ? { receiveMaxBytes } : {}
       try {
         return await this.#connection.rangeRaw(request, { ...call, signal, ...sizeLimit })

@@ -1,36 +1,48 @@
-// clock.ts: time, as a thing that can be passed in. A test passes one that it moves by hand.
+// `Clock` makes time and timers injectable, so that a test can pass a clock that it advances
+// manually.
 
-/** A pending call; cancel() before it is due means that it never happens. */
+/** A scheduled callback. Calling `cancel` before it is due prevents it from running. */
 export interface Timer {
   cancel(): void
-  /** Keeps the process alive until the call is due, for a wait that somebody depends on. */
+  /**
+   * Keeps the process alive until the timer fires. Use it when a caller is waiting for the
+   * callback.
+   */
   hold?(): void
 }
 
 export interface Clock {
-  /** Milliseconds since an arbitrary start; never goes back. For durations and deadlines. */
+  /**
+   * Returns monotonic milliseconds since an arbitrary start. Use it for durations and deadlines.
+   */
   now(): number
-  /** Milliseconds since 1970. For log lines and generated ids, never for durations. */
+  /**
+   * Returns the Unix time in milliseconds. Use it for log lines and generated IDs, never for
+   * durations.
+   */
   wall(): number
-  /** Calls back once, not before `delayMs` have passed. */
+  /** Calls `callback` once, after at least `delayMs`. */
   after(delayMs: number, callback: () => void): Timer
-  /** Calls back again and again, `intervalMs` apart, until cancelled. */
+  /** Calls `callback` every `intervalMs` until the timer is canceled. */
   every(intervalMs: number, callback: () => void): Timer
 }
 
-// Taken when this module is loaded: a test that puts fake timers in the place of these later means
-// its own code, and must not stop the server that it talks to.
+// Captured at load time. Fake timers that a test installs later are meant for its own code and must
+// not freeze the server that it uses.
 const { setTimeout, setInterval, clearTimeout, clearInterval } = globalThis
 const { hrtime } = process
 const wall = Date.now.bind(Date)
 
-/** Not performance.now(): the first use of `performance` loads modules, which a `get` would pay. */
+/**
+ * Avoids performance.now(), because the first use of `performance` loads modules and would slow
+ * down a short command such as `get`.
+ */
 function now(): number {
   const [seconds, nanoseconds] = hrtime()
   return seconds * 1000 + nanoseconds / 1e6
 }
 
-/** The machine's clock. Its timers do not keep the process alive by themselves. */
+/** The system clock. Its timers do not keep the process alive unless `hold` is called. */
 export const systemClock: Clock = {
   now,
   wall,

@@ -1,17 +1,17 @@
-// descriptor-output.ts: standard output for the single executable, by plain writes to its
-// descriptor. The runtime's own process.stdout takes longer to load than a short command to run,
-// and leaves a pipe in a state (O_NONBLOCK) in which the next program that writes there may fail:
+// `DescriptorOutput` writes standard output directly to its file descriptor. The runtime's
+// `process.stdout` takes longer to load than a short command takes to run. It also leaves a pipe in
+// non-blocking mode (O_NONBLOCK), which can make the next program that writes to the pipe fail:
 //
 //     { tsctl get a; cat large-file; } | less
 //
-// The first bytes are written at once: a pipe has room for them. All others are written in the
-// background, so that a reader who stops reading holds up nothing but what is written.
+// The first bytes are written synchronously, because they fit in the pipe's buffer. The rest are
+// written asynchronously, so that a stalled reader blocks only the output.
 import fs from 'node:fs'
 
-/** What commands need of standard output: a part of Node's streams. */
+/** The subset of Node's writable stream interface that commands need for standard output. */
 export interface OutputStream {
   readonly isTTY?: boolean
-  /** Of a terminal. */
+  /** The width of the terminal, if the output is one. */
   readonly columns?: number
   write(data: Uint8Array | string, done?: (error?: Error | null) => void): boolean
   on(event: 'error', listener: (error: Error) => void): unknown
@@ -20,20 +20,26 @@ export interface OutputStream {
   off(event: 'drain', listener: () => void): unknown
 }
 
-/** What a pipe takes in one piece, by POSIX, if it has not been filled before. */
+/** The number of bytes that POSIX lets an empty pipe accept in one write. */
 const pipeBufferBytes = 4096
 
-/** More than this has to wait for `drain`. */
+/**
+ * When more bytes than this are queued, `write` returns false and the caller should wait for
+ * `drain`.
+ */
 const queuedBytesMax = 64 * 1024
 
-/** Between two tries where somebody else has made the pipe fail instead of wait. */
+/**
+ * The delay before retrying after EAGAIN, which occurs if another process has made the pipe
+ * non-blocking.
+ */
 const retryMs = 5
 
 interface DescriptorOutputOptions {
   isTTY: boolean
-  /** How much is written in the turn of write(), at the risk of waiting there. */
+  /** The total number of bytes that `write` may write immediately, at the risk of blocking. */
   immediateBytesMax?: number
-  /** Has the place of fs.writeSync() for so much: node:fs takes its time to load. */
+  /** Replaces fs.writeSync() for those immediate writes, because node:fs is slow to load. */
   writeSmall?: (data: Uint8Array) => Promise<number>
 }
 
@@ -54,7 +60,7 @@ export class DescriptorOutput implements OutputStream {
   #queuedBytes = 0
   #immediateBytes = 0
 
-  /** It takes the runtime's own stream, which tables can wait for. */
+  /** Reading the width loads `process.stdout`, a delay that is acceptable when printing a table. */
   get columns(): number {
     return this.isTTY ? process.stdout.columns : 0
   }
@@ -66,7 +72,8 @@ export class DescriptorOutput implements OutputStream {
     this.#descriptor = descriptor
     this.isTTY = isTTY
     this.#writeSmall = writeSmall
-    this.#immediateBytesMax = isTTY ? 0 : immediateBytesMax // Ctrl-S stops a terminal
+    // Ctrl-S can block any write to a terminal.
+    this.#immediateBytesMax = isTTY ? 0 : immediateBytesMax 
   }
 
   on(event: 'error' | 'drain', listener: Listener): void {

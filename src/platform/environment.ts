@@ -1,6 +1,10 @@
-// environment.ts: the variables of this process, for those whom main does not pass them to.
+// This module gives access to the process's environment variables, for code that does not receive
+// them from `main`.
 export const systemEnvironment: Readonly<Record<string, string | undefined>> = process.env
 
-/** For the programs and workers that this process starts from now on. */
+/**
+ * Sets environment variables for the child processes and workers that this process starts from now
+ * on.
+ */
 export const setEnvironmentVariables = (variables: Readonly<Record<string, string>>): void =>
   void Object.assign(process.env, variables)

@@ -1,26 +1,35 @@
-// file-handle.ts: an open file of the machine. files.ts loads this when the first file is opened:
-// few commands open any.
+// This module implements `FileHandle` for the real file system. It is loaded lazily when the first
+// file is opened, because few commands open any.
 import callbackFs, { constants } from 'node:fs'
 import { setImmediate } from 'node:timers/promises'
 import { promisify } from 'node:util'
 import { rethrowWithPath } from './system-error.js'
 
-/** Closed by close(), or at the end of a block by `await using`. */
+/** An open file. Close it with `close` or with `await using`. */
 export interface FileHandle extends AsyncDisposable {
-  /** Fills `buffer` from `position`; returns the bytes read, fewer only at the end of the file. */
+  /**
+   * Fills `buffer` from `position` and returns the number of bytes read, which is smaller only at
+   * the end of the file.
+   */
   read(buffer: Uint8Array, position: number): Promise<number>
-  /** Writes all of `buffers` one after the other from `position` on. */
+  /** Writes all of `buffers` consecutively, starting at `position`. */
   write(buffers: readonly Uint8Array[], position: number): Promise<void>
-  /** Returns when content and length are on disk (fdatasync). */
+  /** Resolves when the file's contents and length are on disk (fdatasync). */
   sync(): Promise<void>
   truncate(length: number): Promise<void>
   size(): Promise<number>
   close(): Promise<void>
-  /** What another thread can read the same file by; absent where the system knows no such file. */
+  /**
+   * The file descriptor, with which another thread can read the same file. It is absent if the
+   * handle is not backed by a real file.
+   */
   readonly descriptor?: number
 }
 
-/** `read`: must exist. `write`: must exist, read and write. `create`: must not exist, 0600. */
+/**
+ * `read` opens an existing file read-only, `write` opens an existing file for reading and writing,
+ * and `create` creates a new file with mode 0600.
+ */
 export type OpenMode = 'read' | 'write' | 'create'
 
 const openFlags: Record<OpenMode, number> = {
@@ -29,20 +38,24 @@ const openFlags: Record<OpenMode, number> = {
   create: constants.O_RDWR | constants.O_CREAT | constants.O_EXCL,
 }
 
-/** Reads on another thread. */
+/** Opens a file whose reads run on the thread pool. */
 export async function openFile(file: string, mode: OpenMode): Promise<FileHandle> {
   const fd = await openDescriptor(file, mode)
   return createHandle(fd, file, (...args) => readOnThreadPool(fd, ...args))
 }
 
-/** Reads on this thread, for a program that has nothing else to do. */
+/**
+ * Opens a file whose reads block the current thread, for a program that has nothing else to do
+ * meanwhile.
+ */
 export async function openFileBlocking(file: string, mode: OpenMode): Promise<FileHandle> {
   const fd = await openDescriptor(file, mode)
   return createHandle(fd, file, createBlockingRead(fd))
 }
 
 async function openDescriptor(file: string, mode: OpenMode): Promise<number> {
-  // Both can be opened, and then not be read from any place. A pipe would wait for its writer.
+  // Reject directories and pipes early. Both can be opened but not read by position, and opening a
+  // pipe would wait for its writer.
   const stats = mode === 'read' ? await stat(file).catch(() => undefined) : undefined
   const code = stats?.isDirectory() ? 'EISDIR' : stats?.isFIFO() ? 'ESPIPE' : undefined
   if (code !== undefined)
@@ -50,8 +63,8 @@ async function openDescriptor(file: string, mode: OpenMode): Promise<number> {
   return open(file, openFlags[mode], 0o600).catch(rethrowWithPath(file))
 }
 
-// Plain descriptors: a write and a sync through fs.promises take 30 µs more, a quarter of what
-// a fast disk needs for the sync itself.
+// Use raw descriptors. A write and a sync through fs.promises take 30 µs longer, which is a quarter
+// of the sync time of a fast disk.
 const open = promisify(callbackFs.open)
 const close = promisify(callbackFs.close)
 const read = promisify(callbackFs.read)
@@ -62,15 +75,15 @@ const stat = promisify(callbackFs.stat)
 const fstat = promisify(callbackFs.fstat)
 
 /**
- * So much is in the system's cache sooner than another thread could be woken to copy it there:
- * with its sync, a write of 16 KiB takes a fifth less processor time. And the sync can begin at
- * once, not when the loop hears of the write. Most batches of the log are smaller than this.
+ * Writes up to this size are synchronous, because copying them to the page cache is faster than
+ * waking another thread. A 16 KiB write with its sync uses a fifth less CPU time this way, and the
+ * sync can start without waiting for the event loop. Most log batches are smaller than this.
  */
 const blockingWriteBytesMax = 64 * 1024
 
 type ReadFunction = FileHandle['read']
 
-/** On a thread of the pool. */
+/** Fills `buffer` using the thread pool, and returns the number of bytes read. */
 async function readOnThreadPool(fd: number, buffer: Uint8Array, position: number): Promise<number> {
   let doneBytes = 0
   while (doneBytes < buffer.length) {
@@ -82,7 +95,10 @@ async function readOnThreadPool(fd: number, buffer: Uint8Array, position: number
   return doneBytes
 }
 
-/** After so much, whatever else waits (a signal, a timer) has its turn: about every millisecond. */
+/**
+ * Blocking reads yield to the event loop after this many bytes, about every millisecond, so that
+ * signals and timers are handled.
+ */
 const yieldIntervalBytes = 1024 * 1024
 
 function createBlockingRead(fd: number): ReadFunction {

@@ -1,6 +1,6 @@
-// files.ts: the file operations that storage is built on, as an interface, so that a simulation
-// can lose what was not synced and a test can run out of space. Paths are absolute or relative to
-// the working directory; errors carry Node's `code` (ENOENT, ENOSPC, EACCES, ...).
+// `Files` is the interface to the file operations that storage is built on. It is injectable so
+// that a simulation can lose unsynced data and a test can run out of space. Paths are absolute or
+// relative to the working directory, and errors carry Node's `code` (ENOENT, ENOSPC, EACCES, ...).
 import { constants } from 'node:fs'
 import fs from 'node:fs/promises'
 import path from 'node:path'
@@ -11,10 +11,10 @@ export type { FileHandle, OpenMode } from './file-handle.js'
 
 export interface FileStat {
   isDirectory: boolean
-  /** Neither a directory nor a pipe, a socket or a device. */
+  /** Whether this is a regular file, as opposed to a directory, pipe, socket or device. */
   isFile: boolean
   size: number
-  /** Permission bits, such as 0o700. */
+  /** The permission bits, such as 0o700. */
   mode: number
   inode: bigint
 }
@@ -22,24 +22,28 @@ export interface FileStat {
 export interface Files {
   open(file: string, mode: OpenMode): Promise<FileHandle>
   readFile(file: string): Promise<Buffer>
-  /** Names in a directory, in byte order. */
+  /** Returns the names in a directory, sorted in byte order. */
   list(dir: string): Promise<string[]>
   exists(file: string): Promise<boolean>
-  /** Undefined when nothing has that name. */
+  /** Returns the file's metadata, or undefined if it does not exist. */
   stat(file: string): Promise<FileStat | undefined>
-  /** Where a path leads when all links in it are followed. */
+  /** Returns the path with all symbolic links resolved. */
   realPath(file: string): Promise<string>
-  /** Makes a directory and its missing parents, mode 0700. */
+  /** Creates a directory and its missing parents with mode 0700. */
   makeDir(dir: string): Promise<void>
   rename(from: string, to: string): Promise<void>
-  /** Removes a file or a whole directory; what is not there is no error. */
+  /** Removes a file or a directory tree. A missing path is not an error. */
   remove(file: string): Promise<void>
-  /** Makes renames and removals inside `dir` lasting. */
+  /** Makes the renames and removals inside `dir` durable. */
   syncDir(dir: string): Promise<void>
-  /** Gives a file the owner of another; absent where files have none. */
+  /**
+   * Gives `to` the owner and group of `from`. It is absent if the implementation has no file
+   * owners.
+   */
   copyOwner?(from: string, to: string): Promise<void>
 }
 
+/** The real file system. */
 export const systemFiles: Files = {
   async open(file, mode) {
     return (await import('./file-handle.js')).openFile(file, mode)
@@ -71,7 +75,8 @@ export const systemFiles: Files = {
   realPath: (file) => fs.realpath(file),
   makeDir,
   async rename(from, to) {
-    // In root's hands a snapshot that is saved at /dev/null would take its place for everybody.
+    // Without this check, saving a snapshot to /dev/null as root would replace the device for the
+    // whole system.
     const targetStats = await fs.lstat(to).catch(() => undefined)
     if (targetStats?.isCharacterDevice() || targetStats?.isBlockDevice())
       throw new Error(`${to} is a device`)
@@ -88,7 +93,10 @@ export const systemFiles: Files = {
   },
 }
 
-/** Not mkdir's own `recursive`, which says ENOENT for a disk that is read-only. */
+/**
+ * Creates `dir` and its parents. It avoids mkdir's `recursive` option, which reports ENOENT for a
+ * read-only file system.
+ */
 async function makeDir(dir: string): Promise<void> {
   try {
     await fs.mkdir(dir, { mode: 0o700 })
@@ -106,8 +114,9 @@ async function makeDir(dir: string): Promise<void> {
 }
 
 /**
- * For a program that has nothing else to do while it reads. Most of a file is in the system's
- * cache, and copying it from there takes less time than handing the copying to another thread.
+ * A `Files` with blocking reads, for a program that has nothing else to do while it reads. Most of
+ * a file is in the page cache, and copying from there is faster than handing the work to another
+ * thread.
  */
 export const blockingFiles: Files = {
   ...systemFiles,

@@ -1,11 +1,11 @@
-// log-file.ts: a file that log lines are appended to, each at once, so that the last one before a
-// crash is there. With rotation a file that is full gets the time into its name, and a new one
-// takes its place:
+// `LogFile` appends log lines to a file synchronously, so that the last line before a crash is not
+// lost. With rotation enabled, a full file is renamed to include a timestamp and a new one is
+// started:
 //
 //     etcd.log   etcd-2026-12-18T17-16-41.123.log   etcd-2026-12-17T09-00-12.004.log.gz
 //
-// Names, order and limits are those of lumberjack, etcd's library, so that what collects the one
-// collects the other.
+// The names, order and limits match those of lumberjack, the library that etcd uses, so the same
+// log collectors work for both.
 import fs from 'node:fs'
 import path from 'node:path'
 import { pipeline } from 'node:stream/promises'
@@ -13,20 +13,23 @@ import { createGzip } from 'node:zlib'
 
 export interface LogRotation {
   sizeMaxBytes: number
-  /** Older backups are removed; 0: none. */
+  /** Rotated files older than this are removed. 0 means no age limit. */
   ageMaxMs: number
-  /** More backups are removed, the oldest first; 0: none. */
+  /** The number of rotated files to keep; the oldest are removed first. 0 means no limit. */
   backupsMax: number
-  /** Backups are named by local time, not UTC. */
+  /** Whether rotated files are named with local time instead of UTC. */
   isLocalTime: boolean
   isCompressed: boolean
 }
 
 export interface LogFileOptions {
-  /** Undefined: the file grows. */
+  /** The rotation settings, or undefined to let the file grow without limit. */
   rotation: LogRotation | undefined
   wall: () => number
-  /** What goes wrong with the log cannot be logged. Called once a reason. */
+  /**
+   * Reports an error with the log file itself, which cannot be logged. It is called once per
+   * distinct message.
+   */
   onProblem(text: string): void
 }
 
@@ -38,7 +41,7 @@ export class LogFile {
   #size: number
   #cleanupPromise: Promise<void> = Promise.resolve()
 
-  /** @throws what the system has against it */
+  /** Opens the file for appending. Throws the system error if that fails. */
   constructor(file: string, options: LogFileOptions) {
     this.#file = file
     this.#options = options
@@ -65,7 +68,7 @@ export class LogFile {
     fs.closeSync(this.#fd)
   }
 
-  /** What rotates is nobody else's to read, as in etcd. */
+  /** Opens the file. With rotation enabled, only its owner can read it, as in etcd. */
   #open(): number {
     return fs.openSync(this.#file, 'a', this.#options.rotation === undefined ? 0o666 : 0o600)
   }
@@ -103,7 +106,7 @@ export class LogFile {
     for (const { file } of remainingBackups) if (!file.endsWith('.gz')) await compress(file)
   }
 
-  /** The newest first. */
+  /** Lists the rotated files, newest first. */
   #listBackups(): Backup[] {
     const { dir, name, ext } = path.parse(this.#file)
     const folder = dir === '' ? '.' : dir
@@ -132,13 +135,16 @@ interface Backup {
   ms: number
 }
 
-/** 2026-12-18T17-16-41.123 */
+/** Formats a time for a file name, such as 2026-12-18T17-16-41.123. */
 function formatTimestamp(ms: number, { isLocalTime }: LogRotation): string {
   const zoneOffsetMs = isLocalTime ? new Date(ms).getTimezoneOffset() * 60_000 : 0
   return new Date(ms - zoneOffsetMs).toISOString().slice(0, -1).replaceAll(':', '-')
 }
 
-/** Local times are taken for UTC, which only matters to the limit of days. */
+/**
+ * Parses the timestamp in a file name. Local times are read as UTC, which affects only the age
+ * limit.
+ */
 function parseTimestamp(text: string): number | undefined {
   const [, day, hour, minute, seconds] =
     /^(\d{4}-\d\d-\d\d)T(\d\d)-(\d\d)-(\d\d\.\d{3})$/.exec(text) ?? []

@@ -1,13 +1,13 @@
-// log.ts: one line an event, JSON as a rule, with etcd's field names: level, ts, caller, msg, then
-// the event's own fields. Parts log through the interface; who writes the line is not their
-// concern.
+// This module defines the `Log` interface and a logger that writes one line per event, JSON by
+// default. Lines use etcd's field names: level, ts, caller and msg, followed by the event's own
+// fields.
 //
-// Programs search the log for messages of etcd, so an event that etcd has, too, has its message,
-// word by word and with nothing else in it.
+// Tools search the log for etcd's messages, so an event that also exists in etcd must use exactly
+// the same message, with nothing added.
 
 export type LogLevel = 'debug' | 'info' | 'warn' | 'error' | 'fatal'
 
-/** Values of an event's fields. A bigint is written as a bare decimal number. */
+/** The fields of a log event. A bigint is written as an unquoted decimal number. */
 export type LogFields = Readonly<Record<string, LogValue>>
 export type LogValue = string | number | bigint | boolean | undefined | readonly LogValue[]
 
@@ -18,7 +18,10 @@ export interface Log {
   error(msg: string, fields?: LogFields): void
 }
 
-/** What only the process as a whole may say: why it ends. */
+/**
+ * The log of the process's entry point, which alone may log a fatal error as its reason for
+ * exiting.
+ */
 export interface ProcessLog extends Log {
   fatal(msg: string, fields?: LogFields): void
 }
@@ -27,7 +30,10 @@ const severity: Record<LogLevel, number> = { debug: 0, info: 1, warn: 2, error: 
 
 export type LogFormat = 'json' | 'console'
 
-/** A log that hands each line at or above `level`, LF included, to `write`. */
+/**
+ * Creates a log that passes each line at or above `level` to `write`, including the trailing
+ * newline.
+ */
 export function lineLog(
   level: LogLevel,
   write: (formatLine: string) => void,
@@ -54,7 +60,10 @@ export function lineLog(
   }
 }
 
-/** The function that called `callee`, or its place. A build keeps names, but not lines. */
+/**
+ * Returns the name of the function that called `callee`, or its source location if it has no name.
+ * A build preserves names but not line numbers.
+ */
 function callerName(callee: (msg: string) => void): string {
   const holder: { stack?: string } = {}
   const { stackTraceLimit } = Error
@@ -63,7 +72,7 @@ function callerName(callee: (msg: string) => void): string {
   Error.stackTraceLimit = stackTraceLimit
   const [, name, location = 'unknown'] =
     /at (?:(.+) \()?([^()]+)\)?$/.exec(holder.stack ?? '') ?? []
-  // The bundler tells functions of one name apart by a number.
+  // Remove the numeric suffix that the bundler adds to distinguish functions with the same name.
   return name?.replace(/\d+$/, '') ?? location.replace(/^.*[\\/]/, '')
 }
 
@@ -80,21 +89,24 @@ function jsonLine({ level, ts, caller, msg }: LineHeader, fields: LogFields): st
   return `{${[...headerFields, ...formatFields(fields, '')].join(',')}}\n`
 }
 
-/** For people: tabs between the parts, and the fields as JSON behind them. */
+/** Formats a human-readable line: tab-separated columns, followed by the fields as JSON. */
 function consoleLine({ level, ts, msg }: LineHeader, fields: LogFields): string {
   const fieldTexts = formatFields(fields, ' ')
   const columns = [ts, level, msg, ...(fieldTexts.length > 0 ? [`{${fieldTexts.join(', ')}}`] : [])]
   return `${columns.join('\t')}\n`
 }
 
-/** `space` stands behind each colon and, in lists, each comma. */
+/**
+ * Formats each defined field as a JSON `"name":value` pair. `space` is inserted after each colon
+ * and after each comma in a list.
+ */
 function formatFields(fields: LogFields, space: string): string[] {
   return Object.entries(fields).flatMap(([name, value]) =>
     value === undefined ? [] : [`${JSON.stringify(name)}:${space}${formatValue(value, space)}`],
   )
 }
 
-/** A log that says nothing. */
+/** A log that discards everything. */
 export const silentLog: Log = { debug() {}, info() {}, warn() {}, error() {} }
 
 function formatValue(value: LogValue, space: string): string {

@@ -1,15 +1,17 @@
-// own-output-bun.ts: own-output.ts for the single executable. Its process.stdout takes long to load
-// and spoils pipes; node:fs and node:tty take long, too.
+// This module is the Bun version of `ownOutput`, which the single executable uses for standard
+// output. Bun's `process.stdout` is slow to load and leaves pipes in non-blocking mode; node:fs and
+// node:tty are slow to load too.
 import fs from 'node:fs'
 import { DescriptorOutput, type OutputStream } from './descriptor-output.js'
 
+/** Returns a stream that writes directly to standard output, bypassing `process.stdout`. */
 export const ownOutput = (): OutputStream =>
   new DescriptorOutput(1, { isTTY: !isStdoutFile() && isTerminal(1), writeSmall: writeToStdout })
 
 interface NativeFile {
-  /** Infinite for what is no regular file. */
+  /** The file size, or Infinity if this is not a regular file. */
   readonly size: number
-  /** Whether it is a pipe or a regular file. To find out takes a thread. */
+  /** Resolves to whether this is a pipe or a regular file. The check runs on another thread. */
   exists(): Promise<boolean>
 }
 
@@ -19,17 +21,17 @@ declare const process: {
 
 declare const Bun: {
   readonly stdout: NativeFile
-  /** Of a small piece that is refused with EAGAIN it writes all of it again later. */
+  /** If a small write fails with EAGAIN, Bun later retries it from the beginning. */
   write(file: NativeFile, data: Uint8Array): Promise<number>
 }
 
-/** Whether standard output goes into a file. */
+/** Returns whether standard output is a regular file. */
 const isStdoutFile = (): boolean => Bun.stdout.size !== Number.POSITIVE_INFINITY
 
 /**
- * Without node:fs where that is safe: a pipe takes all of a small piece or nothing, and a file
- * never refuses. A socket might take a part and refuse the rest, which would then come twice. To
- * write nothing would empty the file.
+ * Writes with Bun.write, avoiding node:fs, where that is safe: a pipe accepts all or none of a
+ * small write, and a file never returns EAGAIN. A socket might accept only a part, which the retry
+ * would then duplicate. An empty write would truncate a file.
  */
 async function writeToStdout(data: Uint8Array): Promise<number> {
   const { stdout, write } = Bun
@@ -37,6 +39,6 @@ async function writeToStdout(data: Uint8Array): Promise<number> {
   return isSafe ? write(stdout, data) : fs.writeSync(1, data)
 }
 
-/** node:tty asks the same and loads the streams of terminals for it. */
+/** Makes the same check as node:tty's `isatty`, without loading the terminal stream classes. */
 export const isTerminal = (descriptor: number): boolean =>
   process.binding('tty_wrap').isTTY(descriptor)

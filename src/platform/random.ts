@@ -1,10 +1,10 @@
-// random.ts: chance, as a thing that can be passed in, so that a simulation can replay a seed.
+// `Random` makes randomness injectable, so that a simulation can be replayed from a seed.
 import { randomBytes, randomInt } from 'node:crypto'
 
 export interface Random {
-  /** A whole number in [0, limit), limit at most 2^48 - 1. */
+  /** Returns a random integer in [0, limit). `limit` must be at most 2^48 - 1. */
   below(limit: number): number
-  /** That many random bytes, fit for tokens. */
+  /** Returns `count` random bytes that are suitable for tokens. */
   bytes(count: number): Buffer
 }
 

@@ -1,7 +1,7 @@
-// system-error.ts: the errors of system calls in the words that etcd's tools print.
+// This module formats system call errors with the same wording as etcd's tools.
 import { constants } from 'node:os'
 
-/** Names that Go's programs give to the errors of system calls. */
+/** The texts that Go programs print for system call errors, by error code. */
 const goErrorTexts: Readonly<Record<string, string>> = {
   EACCES: 'permission denied',
   EAGAIN: 'resource temporarily unavailable',
@@ -38,7 +38,7 @@ const goErrorTexts: Readonly<Record<string, string>> = {
   EXDEV: 'invalid cross-device link',
 }
 
-/** Node has no names for these, and gives both the code UNKNOWN. */
+/** Node has no codes for these errors and reports both as UNKNOWN. */
 const codesUnknownToNode = ['EDQUOT', 'ESTALE'] as const
 
 function errorCode(error: unknown): string | undefined {
@@ -46,21 +46,27 @@ function errorCode(error: unknown): string | undefined {
   return codesUnknownToNode.find((name) => constants.errno[name] === Math.abs(errno)) ?? code
 }
 
-/** What the system says by the code of an error; undefined for one that it has no part in. */
+/** Returns Go's text for a system error, or undefined if `error` has no known system error code. */
 export const systemErrorText = (error: unknown): string | undefined =>
   goErrorTexts[errorCode(error) ?? '']
 
-/** `open db.part: permission denied`: how etcd's tools show a failed call on `what`. */
+/**
+ * Formats a failed system call on `target` as etcd's tools do, such as `open db.part: permission
+ * denied`.
+ */
 export function formatSystemError(syscall: string, target: string, error: unknown): string {
-  // It says more than a code can, and names the object.
+  // A BucketError's message is more specific than an error code, and already names the object.
   if (error instanceof Error && error.name === 'BucketError') return error.message
-  // Go looks at the target before it asks the system to rename, and calls a directory so.
+  // Go checks the target before it renames, and reports an existing directory as "file exists".
   const isTargetDirectory = syscall === 'rename' && errorCode(error) === 'EISDIR'
   const message = error instanceof Error ? error.message : String(error)
   return `${syscall} ${target}: ${isTargetDirectory ? goErrorTexts.EEXIST : (systemErrorText(error) ?? message)}`
 }
 
-/** Node's own error of a call on a file: its message names the call last. */
+/**
+ * Formats a Node file system error in the style of `formatSystemError`. Returns undefined for any
+ * other error.
+ */
 export function formatFileError(error: unknown): string | undefined {
   const isFileError = error instanceof Error && 'syscall' in error && 'path' in error
   return isFileError
@@ -68,24 +74,30 @@ export function formatFileError(error: unknown): string | undefined {
     : undefined
 }
 
-/** Throws the error of a call on `file` with words for a person, whoever prints its message. */
+/**
+ * Returns an error handler that rewrites a system call error to a readable message naming `file`,
+ * and rethrows it.
+ */
 export const rethrowWithPath =
   (file: string) =>
   (error: unknown): never => {
     if (error instanceof Error && 'syscall' in error) {
       error.message = formatSystemError(String(error.syscall), file, error)
       const code = errorCode(error)
-      // Whoever can do without room can do without a larger quota.
+      // Report an exceeded quota as ENOSPC, so that code that handles a full disk handles both.
       Object.assign(error, { path: file, code: code === 'EDQUOT' ? 'ENOSPC' : code })
     }
     throw error
   }
 
-/** The device has no room, or its user none left on it. */
+/** Returns whether `error` means that the disk is full or the user's quota is exhausted. */
 export const isDiskFullError = (error: unknown): boolean =>
   error instanceof Error && 'code' in error && error.code === 'ENOSPC'
 
-/** What went wrong first, where `await using` then failed to close a file as well. */
+/**
+ * Returns the original error if `await using` wrapped it in a SuppressedError because closing a
+ * file failed too.
+ */
 export function originalError(error: unknown): unknown {
   let current = error
   while (current instanceof Error && current.name === 'SuppressedError') {

@@ -1,5 +1,5 @@
-// index.ts: the package's main door: the client for programs, whole; a server of their own; and
-// snapshot files, to be read, checked and restored without any server.
+// This module is the package's main entry point. It exports the client library, the embedded test
+// server, and functions that save, read, verify and restore snapshot files.
 
 export {
   CorruptionError,

@@ -1,10 +1,11 @@
-// apply.ts: turns committed log entries into state. What a request does stands in
-// src/storage/apply/; here are its place in the log, the changes of members, and whoever waits for
-// a request on this member: they get its outcome by the request's id.
+// `Applier` applies committed Raft log entries to the state of a member. `applyRequest` executes
+// the individual requests. This module tracks the applied position, applies membership changes, and
+// delivers each outcome, by request ID, to the caller that waits for it on this member.
 //
-// An entry at or below the index that the checkpoint already contains has had its effect; of
-// those only membership changes go to raft again, which keeps its configuration elsewhere. They
-// are checked against the membership of then, so that what was refused stays refused.
+// An entry at or below the index of the checkpoint (the database file) has already taken effect. Of
+// those entries, only membership changes are passed to Raft again, because Raft keeps its
+// configuration separately. They are validated against the membership as it was at that time, so
+// that a change that was rejected then is rejected again.
 import { ConfChange, type Entry, EntryType } from '../protocol/etcd/gen/raft.js'
 import { InternalRaftRequest } from '../protocol/etcd/gen/raft_internal.js'
 import { EtcdError } from '../protocol/etcd/rpc-errors.js'
@@ -20,7 +21,10 @@ import { requestCost } from './request-cost.js'
 import { goName, type SlowRequests } from './slow-requests.js'
 import type { RequestWait } from './wait.js'
 
-/** What a request gave; the service that proposed it makes the answer of it. */
+/**
+ * The result of applying a request. The service that proposed the request builds its response from
+ * it.
+ */
 export type Outcome =
   | Exclude<ApplyResult, { kind: 'compaction' }>
   | { kind: 'compaction'; revision: number; removed: Promise<void> }
@@ -29,15 +33,15 @@ export type Outcome =
 export interface ApplierDeps extends AppliedState {
   membership: Membership
   wait: RequestWait<Outcome>
-  /** Tells raft of a change; an id of 0n says that it has no effect. */
+  /** Passes a membership change to Raft. A `node_id` of 0n marks a change that has no effect. */
   applyConfChange(change: ConfChange): void
   /** Called when a change has taken effect in the membership. */
   onConfChange(change: ConfChange): void
-  /** Removes what a compaction left behind, a little at a time; resolves when it is gone. */
+  /** Removes compacted revisions incrementally, and resolves when all of them are gone. */
   removeCompacted(): Promise<void>
-  /** Called after entries of which some have added to the store. */
+  /** Called after a batch of entries if at least one of them added data to the store. */
   onGrown(): void
-  /** Takes note; nothing depends on it. */
+  /** Records statistics. They do not affect the result of applying. */
   stats: ApplyStats
   slow: Pick<SlowRequests, 'applyThresholdMs' | 'onApplied'>
 }
@@ -50,12 +54,16 @@ type ApplyStats = Pick<
 export class Applier {
   readonly #deps: ApplierDeps
   readonly #replayMembership: Membership
-  /** Index of the last entry whose effect the state contains. */
+  /** The index of the last entry that the state reflects. */
   #index: number
   #term: number
   #hasGrown = false
 
-  /** `past`: the membership where raft begins to hand out entries, at or before `consistent`. */
+  /**
+   * `consistent` is the position of the last entry that the state reflects. `replayMembership` is
+   * the membership at the index from which Raft replays entries, which is at or before
+   * `consistent`.
+   */
   constructor(
     deps: ApplierDeps,
     consistent: { index: number; term: number },
@@ -67,12 +75,14 @@ export class Applier {
     this.#term = consistent.term
   }
 
-  /** Position up to which the state stands; a checkpoint taken now carries it. */
+  /** The position of the last applied entry. A checkpoint taken now records this position. */
   get position(): { index: number; term: number } {
     return { index: this.#index, term: this.#term }
   }
 
-  /** The state was replaced by one that contains everything up to here. */
+  /**
+   * Moves the applied position after the state was replaced by a snapshot taken at that position.
+   */
   jumpTo({ index, term }: { index: number; term: number }): void {
     this.#index = index
     this.#term = term
@@ -115,7 +125,7 @@ export class Applier {
     } catch (error) {
       if (!(error instanceof EtcdError)) throw error
       wait.reject(id, error)
-      // As etcd: what names a compacted revision was not refused.
+      // As in etcd, a request that names a compacted revision is counted as a success.
       const tookMs = stats.recordApply(operationName(request), error.code === 'compacted')
       if (tookMs > slow.applyThresholdMs)
         slow.onApplied({ id, request, tookMs, error: error.message })
@@ -167,12 +177,13 @@ export class Applier {
   }
 }
 
-/** Field 100, and the id in it. */
+/** The two tag bytes of the header (field 100), and the tag of the ID field inside the header. */
 const idHeaderTags = [0xa2, 0x06, 0x08] as const
 
 /**
- * The id of an entry whose header has nothing else, as nearly all have, and where the request
- * before it ends. Undefined: the entry has to be decoded as a whole.
+ * Returns the request ID of an entry and the offset at which the request before the header ends.
+ * This fast path handles headers that contain only the ID, as nearly all do. It returns undefined
+ * for any other entry, which must be decoded in full.
  */
 export function parseIdHeader(data: Buffer): { id: bigint; requestEnd: number } | undefined {
   const lengthEnd = varintEnd(data, 1, data.length)
@@ -192,9 +203,9 @@ export function parseIdHeader(data: Buffer): { id: bigint; requestEnd: number } 
   }
 }
 
-/** As etcd names it where it says how long applying takes. */
+/** Returns the name of the operation as etcd reports it in its apply duration metric. */
 function operationName(request: InternalRaftRequest): string {
-  // The most frequent ones first.
+  // Check the most frequent operations first.
   if (request.put) return 'Put'
   if (request.txn) return 'Txn'
   const isOperation = (name: string, value: unknown) =>

@@ -1,4 +1,5 @@
-// auth-tokens.ts: the kind of token that a member was told to use, with the keys that it needs.
+// This module creates the token provider that `--auth-token` selects (simple or JWT) and loads the
+// keys that it needs.
 
 import type { Files } from '../platform/files.js'
 import { normalizePem } from '../protocol/grpc/tls/pem.js'
@@ -7,7 +8,10 @@ import { SimpleTokens, TokenError, type TokenProvider } from '../storage/auth/to
 import { ConfigError, type ServerConfig } from './config.js'
 import type { Platform } from './platform.js'
 
-/** @throws ConfigError */
+/**
+ * Creates the configured token provider.
+ * @throws ConfigError if a key cannot be read or the JWT options are invalid
+ */
 export async function newTokens(
   { authToken, authTokenTtlSeconds }: ServerConfig,
   { files, clock, random }: Platform,
@@ -31,7 +35,10 @@ export async function newTokens(
   }
 }
 
-/** A secret for HMAC is not PEM, even if it looks like it: every byte counts. */
+/**
+ * Reads a key file. An HMAC secret is used byte for byte and is never parsed as PEM, even if it
+ * looks like PEM.
+ */
 async function readKey(file: string, { signMethod, files }: ReadKeyOptions): Promise<Buffer> {
   const bytes = await files.readFile(file)
   return signMethod.startsWith('HS') ? bytes : Buffer.from(normalizePem(bytes))

@@ -1,4 +1,6 @@
-// background.ts: what a member does by itself, by the clock.
+// This module starts the periodic tasks of a member: request timeouts, detection of a missing
+// leader, watcher synchronization, lease expiry and checkpoints, auto-compaction, and corruption
+// checks.
 
 import type { Clock, Timer } from '../platform/clock.js'
 import type { Log } from '../platform/log.js'
@@ -19,18 +21,19 @@ export interface Cancellable {
 
 interface BackgroundDeps extends ServiceDeps {
   wait: RequestWait<Outcome>
-  /** Why a request with this deadline was not answered. */
+  /** Returns the error that explains why a request with this deadline timed out. */
   timeoutReason(deadlineMs: number): Error
   versions: Cancellable
 }
 
-/** How often requests that nobody answered are given up. */
+/** How often pending requests are checked for an expired deadline. */
 const expireIntervalMs = 500
-/** As etcd: how often watchers that are behind are told of what they missed. */
+/** How often unsynced watchers are sent the events that they missed, as in etcd. */
 const watcherSyncIntervalMs = 100
-/** As etcd: how often the leader looks after leases. */
+/** How often the leader checks for expired leases and due lease checkpoints, as in etcd. */
 const leaseCheckIntervalMs = 500
 
+/** Starts all periodic tasks, and returns the handles that cancel them. */
 export function startBackground(deps: BackgroundDeps): readonly Cancellable[] {
   const { clock, wait, config, node, store, hub, leaderless, versions } = deps
   const timers = [
@@ -51,7 +54,10 @@ export function startBackground(deps: BackgroundDeps): readonly Cancellable[] {
   return timers.filter((timer) => timer !== undefined)
 }
 
-/** The leader compares data, each way as often as it was told to. */
+/**
+ * Starts the periodic corruption check and the compaction hash check, each at its configured
+ * interval. Only the leader runs them.
+ */
 function startCorruptionChecks(deps: BackgroundDeps): (Timer | undefined)[] {
   const { config, node, store } = deps
   const checkDeps = {
@@ -72,7 +78,10 @@ function startCorruptionChecks(deps: BackgroundDeps): (Timer | undefined)[] {
   ]
 }
 
-/** One after the other, and only while this member leads; 0 is never. */
+/**
+ * Runs `task` at every interval while this member is the leader. Runs never overlap. An interval of
+ * 0 disables the task.
+ */
 function runPeriodicallyAsLeader(
   { clock, node, log }: BackgroundDeps,
   intervalMs: number,
@@ -91,7 +100,10 @@ function runPeriodicallyAsLeader(
   })
 }
 
-/** Goes on while watchers are behind, with a turn for others after each round. */
+/**
+ * Syncs watchers periodically and whenever one falls behind. It repeats while any watcher is
+ * behind, yielding to the event loop after each round.
+ */
 function startWatcherSync(hub: WatchHub, clock: Clock): Cancellable {
   let syncTimer: Timer | undefined
   let isCancelled = false
@@ -127,23 +139,27 @@ function raiseCorruptAlarm({ proposer }: BackgroundDeps, id: bigint): Promise<un
   return proposer.propose(requestField.alarm, request.finish())
 }
 
-/** As etcd: how many leases the leader takes on at a time. */
+/** The maximum number of expired leases that the leader handles in one check, as in etcd. */
 const leasesPerCheck = 500
 const concurrentRevocationsMax = 16
 
 /**
- * Ends leases whose time is over. Only the leader's clock counts, and even the leader only
- * proposes: a lease is gone when its revocation comes out of the log.
+ * Periodically revokes expired leases. Only the leader's clock decides expiry, and the leader only
+ * proposes the revocation: a lease is gone once that entry is applied.
  */
 function startLeaseExpiry(deps: ServiceDeps): Timer {
   const { lessor, auth, proposer, node, clock, log, stats } = deps
-  /** Proposed and not yet gone, so that a slow log is not asked twice. */
+  /**
+   * The leases whose revocation is in flight, so that it is not proposed twice when the log is
+   * slow.
+   */
   const pending = new Set<bigint>()
   const revoke = async (id: bigint) => {
     pending.add(id)
     try {
       const revocation = rpc.LeaseRevokeRequest.encode({ ID: id.toString() })
-      // Not as one that was a leader: the next one has given the lease more time.
+      // A former leader must not forward this proposal, because the new leader has extended the
+      // lease.
       await proposer.propose(requestField.leaseRevoke, revocation.finish(), {
         identity: auth.rootIdentity,
         asLeader: true,
@@ -156,7 +172,7 @@ function startLeaseExpiry(deps: ServiceDeps): Timer {
     }
   }
   return clock.every(leaseCheckIntervalMs, () => {
-    // Each proposal would be refused, and logged.
+    // While the disk is full, every proposal would be rejected and would log a warning.
     if (node.isDiskFull) return
     const freeSlots = concurrentRevocationsMax - pending.size
     const expiredIds = lessor.takeExpired(leasesPerCheck).filter((id) => !pending.has(id))
@@ -165,7 +181,10 @@ function startLeaseExpiry(deps: ServiceDeps): Timer {
   })
 }
 
-/** Takes one id after the other from a queue shared with its fellows; revoke() never throws. */
+/**
+ * Revokes leases one at a time from a queue that is shared with the other workers. `revoke` never
+ * throws.
+ */
 async function runRevocationWorker(
   queue: Iterator<bigint>,
   revoke: (id: bigint) => Promise<void>,
@@ -181,9 +200,9 @@ interface LeaseCheckpointDeps {
 }
 
 /**
- * Has the log say how much time long leases have left, so that a new leader, or a member that comes
- * back, goes on from there instead of giving them all of it again. As in etcd this is done only
- * where it is asked for: it costs an entry of the log now and then.
+ * Periodically writes the remaining TTL of long leases to the Raft log, so that a new leader or a
+ * restarted member resumes from that value instead of the full TTL. As in etcd, the feature must be
+ * enabled explicitly, because it costs an occasional log entry.
  */
 export function startLeaseCheckpoints(deps: LeaseCheckpointDeps): Timer {
   let isRunning = false
@@ -205,7 +224,10 @@ export function startLeaseCheckpoints(deps: LeaseCheckpointDeps): Timer {
   return deps.clock.every(leaseCheckIntervalMs, () => void writeDueCheckpoints())
 }
 
-/** Resolves when they are applied here. @throws EtcdError as Proposer.propose() */
+/**
+ * Proposes lease checkpoints and resolves when this member has applied them.
+ * @throws EtcdError as `Proposer.propose` does
+ */
 export async function writeLeaseCheckpoints(
   { proposer }: Pick<LeaseCheckpointDeps, 'proposer'>,
   checkpoints: readonly LeaseCheckpoint[],
@@ -216,6 +238,7 @@ export async function writeLeaseCheckpoints(
       remaining_TTL: remainingTtlSeconds.toString(),
     })),
   })
-  // Not as one that was a leader: the next one keeps its own time.
+  // A former leader must not forward this proposal, because the new leader tracks lease expiry
+  // itself.
   await proposer.propose(requestField.leaseCheckpoint, request.finish(), { asLeader: true })
 }

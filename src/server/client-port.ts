@@ -1,6 +1,6 @@
-// client-port.ts: where clients come in: gRPC, plain HTTP and the JSON gateway on each of
-// --listen-client-urls, or gRPC alone where --listen-client-http-urls names places for the rest;
-// and Prometheus, on --listen-metrics-urls.
+// `ClientPort` owns the client listeners of a member. Each URL in `--listen-client-urls` serves
+// gRPC, plain HTTP and the JSON gateway, or only gRPC if `--listen-client-http-urls` names separate
+// URLs for HTTP. The URLs in `--listen-metrics-urls` serve Prometheus metrics.
 
 import type { Clock } from '../platform/clock.js'
 import {
@@ -32,28 +32,31 @@ import type { MetricsRegistry, Sample } from './metrics/registry.js'
 import type { ServiceDeps } from './rpc/service-deps.js'
 import { newServiceHandlers } from './rpc/services.js'
 
-/** What a program that embeds the server puts around it. */
+/** Options for a program that embeds the server. */
 export interface EmbedOptions {
-  /** Stands in front of the handler of each method. */
+  /** Wraps the handler of each method, like an interceptor. */
   wrap?(path: string, handler: Handler): Handler
-  /** Time of connections and deadlines, when it is not the member's. */
+  /** The clock for connections and deadlines, if it differs from the member's clock. */
   networkClock?: Clock
-  /** How long calls under way may take to end when the server stops. */
+  /** How long in-flight calls may take to finish when the server stops. */
   stopGraceMs?: number
-  /** In the place of the files that the configuration names. */
+  /** TLS material to use instead of the files that the configuration names. */
   tls?: ServerTls
-  /** Gives up the start: a member may wait for a leader for ever. */
+  /** Aborts the startup, during which a member may otherwise wait for a leader forever. */
   signal?: AbortSignal
-  /** The port does not keep the process alive. */
+  /** If true, the listeners do not keep the process alive. */
   isBackground?: boolean
 }
 
 const stopGraceMsDefault = 500
 
-/** What etcd's gateway says last to a client that is told of events, when its server has gone. */
+/** The last error that etcd's gateway sends to a streaming client when its server has stopped. */
 const serverStoppedError = new RpcError(Status.unavailable, 'error reading from server: EOF')
 
-/** As etcd, which takes zero for what its library does by default, not for never. */
+/**
+ * Returns the keepalive settings. As in etcd, zero selects the default of the gRPC library and does
+ * not disable keepalive.
+ */
 function keepaliveOptions(config: ServerConfig): ServerKeepalive {
   const { grpcKeepaliveMinTimeMs: min, grpcKeepaliveIntervalMs: interval } = config
   const { grpcKeepaliveTimeoutMs: timeout } = config
@@ -67,7 +70,7 @@ function keepaliveOptions(config: ServerConfig): ServerKeepalive {
 }
 
 export class ClientPort {
-  /** The methods as they are, without what was put around them. */
+  /** The method handlers by full path, without `wrap` and without metrics. */
   readonly methods: ReadonlyMap<string, Handler>
   readonly #service: ServiceDeps
   readonly #isBackground: boolean
@@ -117,7 +120,10 @@ export class ClientPort {
     })
   }
 
-  /** The URLs listened on. Port 0 takes a free port; the URL returned names it. */
+  /**
+   * Opens all listeners and returns the client URLs. Port 0 selects a free port, which the returned
+   * URL contains.
+   */
   async listen(tls: ServerTls | undefined): Promise<string[]> {
     const { listenClientUrls, listenClientHttpUrls, listenMetricsUrls } = this.#service.config
     const endpoints: string[] = []
@@ -154,7 +160,9 @@ export class ClientPort {
     return this.#grpc.open
   }
 
-  /** What etcd says last when it starts, and start scripts wait for. */
+  /**
+   * Logs the lines that etcd logs at the end of its startup, because start scripts wait for them.
+   */
   logAddresses(): void {
     for (const { address, traffic, isTls } of this.#servedAddresses) {
       const msg = isTls
@@ -164,7 +172,7 @@ export class ClientPort {
     }
   }
 
-  /** Breaks every connection; clients may come again at once. */
+  /** Closes every connection abruptly. Clients may reconnect immediately. */
   dropConnections(): void {
     this.#grpc.destroyConnections()
     for (const listener of this.#httpListeners) listener.destroyConnections()
@@ -201,7 +209,10 @@ export class ClientPort {
   }
 }
 
-/** A port that is taken is a mistake in the flag. @throws ConfigError */
+/**
+ * Reports a failure to listen, such as a port in use, as an error in `flag`.
+ * @throws ConfigError
+ */
 async function withFlagError<T>(flag: string, listening: Promise<T>): Promise<T> {
   try {
     return await listening
@@ -210,7 +221,10 @@ async function withFlagError<T>(flag: string, listening: Promise<T>): Promise<T>
   }
 }
 
-/** What the health checks gave last, and how often they gave what. */
+/**
+ * Registers metrics for the last result of each health check and the count of each result. Returns
+ * the functions that record results.
+ */
 function registerHealthMetrics(
   metrics: MetricsRegistry,
 ): Pick<HttpDeps, 'noteCheck' | 'noteHealth'> {
@@ -234,7 +248,9 @@ function registerHealthMetrics(
   return { noteCheck, noteHealth: (isGood) => void healthCounts[isGood ? 'good' : 'bad']++ }
 }
 
-/** Where URLs lead that have an address in common: http and https may share a port. */
+/**
+ * A listen address together with the URLs that share it. An http and an https URL may share a port.
+ */
 interface AddressGroup {
   at: ListenAddress['at']
   urls: readonly string[]
@@ -259,11 +275,14 @@ function groupByAddress(urls: readonly string[]): AddressGroup[] {
   return [...groups.values()]
 }
 
-/** As etcd says it. */
+/** This is etcd's error text. */
 const metricsTlsRequired =
   'client TLS key/cert (--cert-file, --key-file) must be provided for metrics secure url'
 
-/** @throws ConfigError */
+/**
+ * Returns the listener options for an address.
+ * @throws ConfigError if a URL requires TLS and none is configured
+ */
 function toListenAt(address: AddressGroup, flag: string, tls: ServerTls | undefined): ListenTarget {
   const { at, urls, isTls, isPlain } = address
   if (!isTls) return at

@@ -1,6 +1,7 @@
-// compactor.ts: what becomes of old revisions. A compaction takes effect when it is applied; the
-// memory behind it comes back here, in slices, so that requests are served in between. And a
-// leader that was told to compacts by itself, by age or by count.
+// This module disposes of old revisions. A compaction takes effect when it is applied, and
+// `CompactionRemover` then frees the memory in short slices, so that requests are served in
+// between. `startAutoCompaction` makes the leader compact periodically, by age or by number of
+// revisions.
 
 import type { Clock, Timer } from '../platform/clock.js'
 import type { Log, LogFields } from '../platform/log.js'
@@ -11,15 +12,16 @@ import type { ServerConfig } from './config.js'
 import type { MemberStats } from './metrics/member-stats.js'
 import type { Platform } from './platform.js'
 
-/** Rest between two slices of removal, about a millisecond of work each. */
+/** The pause between two slices of removal. Each slice is about a millisecond of work. */
 const slicePauseMs = 2
 
-/** What a removal takes, and how much goes. */
+/** Statistics on how long removal takes and how many records it removes. */
 type RemovalStats = Pick<
   MemberStats,
   'compactedRecords' | 'compactionMs' | 'compactionSliceMs' | 'lastCompactionSeconds'
 >
 
+/** Removes compacted records from the store, one compaction after another. */
 export class CompactionRemover {
   readonly #store: Store
   readonly #clock: Clock
@@ -34,7 +36,7 @@ export class CompactionRemover {
     this.#stats = stats
   }
 
-  /** Resolves when everything that compactions so far have let go is gone. */
+  /** Resolves when all records that are compacted so far have been removed. */
   remove(): Promise<void> {
     const previous = this.#running ?? Promise.resolve()
     const running = previous.then(() => this.#removeSlices())
@@ -60,7 +62,10 @@ export class CompactionRemover {
     })
   }
 
-  /** True: that was the last one. Nothing is written meanwhile, so what is missing was removed. */
+  /**
+   * Runs one slice, and returns true if it was the last. No write happens during a slice, so the
+   * drop in `recordCount` is the number of removed records.
+   */
   #removeSlice(steps: Iterator<void, void>): boolean {
     const startedMs = this.#clock.now()
     const recordCountBefore = this.#store.recordCount
@@ -72,9 +77,9 @@ export class CompactionRemover {
 }
 
 const hourMs = 60 * 60 * 1000
-/** In revision mode: how often the leader looks. */
+/** How often the leader compacts in revision mode. */
 const revisionIntervalMs = 5 * 60 * 1000
-/** Readings kept for each compaction of the periodic mode. */
+/** How many times the current revision is sampled per compaction interval in periodic mode. */
 const samplesPerInterval = 10
 
 interface AutoCompactorDeps {
@@ -85,7 +90,10 @@ interface AutoCompactorDeps {
   compact(revision: number): Promise<unknown>
 }
 
-/** Compacts by the configured rule until cancelled; undefined when it is off. */
+/**
+ * Compacts by the configured rule until the timer is cancelled. Returns undefined if
+ * auto-compaction is disabled.
+ */
 export function startAutoCompaction(
   config: Pick<ServerConfig, 'autoCompactionMode' | 'autoCompactionRetention'>,
   deps: AutoCompactorDeps,
@@ -106,7 +114,10 @@ function startRevisionCompactor(retainedRevisions: number, deps: AutoCompactorDe
   return deps.clock.every(revisionIntervalMs, () => compactTo(deps.revision() - retainedRevisions))
 }
 
-/** Keeps what is younger than `retentionMs`, compacting at most once an hour. */
+/**
+ * Keeps the revisions that are younger than `retentionMs`. It compacts once per retention period,
+ * or once an hour if that period is longer.
+ */
 function startPeriodicCompactor(retentionMs: number, deps: AutoCompactorDeps): Timer {
   const intervalMs = Math.min(retentionMs, hourMs)
   const sampleIntervalMs = intervalMs / samplesPerInterval
@@ -129,7 +140,10 @@ function startPeriodicCompactor(retentionMs: number, deps: AutoCompactorDeps): T
   })
 }
 
-/** Compacts up to the revision that it is called with, unless it did so before. */
+/**
+ * Returns a function that makes the leader compact up to a revision, unless the previous compaction
+ * was at the same revision.
+ */
 function newCompactionRunner(
   mode: ServerConfig['autoCompactionMode'],
   settings: LogFields,
@@ -145,7 +159,7 @@ function newCompactionRunner(
     }
     log.info(`starting auto ${mode} compaction`, fields)
     compact(revision).then(onDone, (error: Error) => {
-      // Somebody else, or an earlier leader, went as far.
+      // A client or a previous leader has already compacted this far.
       if (error instanceof EtcdError && error.code === 'compacted') return onDone()
       log.warn(`failed auto ${mode} compaction`, { ...fields, error: error.message })
     })

@@ -1,5 +1,6 @@
-// config.ts: what one member is told when it starts, checked as a whole: what settings.ts has.
-// Pure: gives a configuration that can work, or a ConfigError with etcd's text where etcd has one.
+// This module completes and validates the configuration of a member, whose fields the `settings`
+// table defines. It does no I/O. It returns a usable configuration or throws a `ConfigError`, with
+// etcd's text where etcd has one.
 import { formatMilliseconds } from '../protocol/etcd/duration.js'
 import { type MemberUrl, MemberUrlError, parseMemberUrl } from '../protocol/etcd/member-url.js'
 import { InitialClusterError, initialMembers } from '../storage/initial-cluster.js'
@@ -9,7 +10,7 @@ import { defaultConfig, type ServerConfig, settings } from './settings.js'
 
 export type { ServerConfig }
 
-/** A configuration that cannot work. The message is one line for the person who started it. */
+/** An invalid configuration. The message is a single line for the user who started the server. */
 export class ConfigError extends Error {
   constructor(message: string, options?: ErrorOptions) {
     super(message, options)
@@ -17,16 +18,19 @@ export class ConfigError extends Error {
   }
 }
 
-/** Quota that stands for "not configured": 2 GiB, as in etcd. */
+/** The quota that applies if none is configured: 2 GiB, as in etcd. */
 export const defaultQuotaBytes = 2 * 1024 * 1024 * 1024
 
-/** Slack of the gRPC layer on top of maxRequestBytes, so that the server itself refuses. */
+/**
+ * How many bytes the gRPC layer accepts beyond `maxRequestBytes`, so that a slightly oversized
+ * request is rejected by the server itself.
+ */
 export const requestOverheadBytes = 512 * 1024
 
 /**
- * Fills what was not given and checks the whole. What follows from other settings follows them:
- * the data directory from the name, the first cluster from name and peer URLs, advertised client
- * URLs from those listened on.
+ * Fills in defaults and validates the result. Some defaults derive from other settings: the data
+ * directory from the name, the initial cluster from the name and peer URLs, and the advertised
+ * client URLs from the listen URLs.
  * @throws ConfigError
  */
 export function serverConfig(overrides: Partial<ServerConfig>): ServerConfig {
@@ -53,13 +57,20 @@ export function serverConfig(overrides: Partial<ServerConfig>): ServerConfig {
   return config
 }
 
-/** As etcd: closer together, reports of progress would be most of what a watcher reads. */
+/**
+ * The minimum interval between progress notifications, as in etcd. More frequent ones would make up
+ * most of what a watcher receives.
+ */
 const progressIntervalMinMs = 100
 
-/** @throws ConfigError */
+/**
+ * Replaces zeros that stand for a default, validates URLs and enforces minimum values.
+ * @throws ConfigError
+ */
 function normalizeConfig(rawConfig: ServerConfig): ServerConfig {
   const entries = Object.entries(settings).map(([name, setting]) => {
-    const value = rawConfig[name as keyof ServerConfig] // the table's names are those of the type
+    // `settings` and `ServerConfig` have the same keys.
+    const value = rawConfig[name as keyof ServerConfig] 
     if (setting.isZeroDefault && Number(value) <= 0) return [name, setting.value]
     const isUrlList = setting.kind === 'urls' || (name === 'cors' && String(value) !== '*')
     return [name, isUrlList ? normalizeUrls(setting, value as readonly string[]) : value]
@@ -71,16 +82,19 @@ function normalizeConfig(rawConfig: ServerConfig): ServerConfig {
   return config
 }
 
-/** Parts a URL of a listener: a TCP port or a unix socket, plain or with TLS. */
+/** A parsed listen URL: a TCP port or a Unix socket, with or without TLS. */
 export interface ListenAddress {
   url: string
   isTls: boolean
   at: { host: string; port: number } | { path: string }
 }
 
-/** @throws ConfigError on a URL that etcd refuses, and on one that cannot be listened at */
+/**
+ * Parses a listen URL.
+ * @throws ConfigError if etcd would reject the URL or its port is out of range
+ */
 export function parseListenAddress(rawUrl: string): ListenAddress {
-  // Copied from a browser a URL ends with a slash, which etcd refuses.
+  // A URL copied from a browser ends with a slash, which etcd rejects. Remove the slash.
   const url = rawUrl.trim().replace(/^(https?:\/\/[^/]+)\/$/i, '$1')
   const { scheme, host, port } = parseUrl(url)
   const isTls = scheme === 'https' || scheme === 'unixs'
@@ -100,7 +114,10 @@ function parseUrl(url: string): MemberUrl {
   }
 }
 
-/** The members that a new cluster begins with, by ascending id. @throws ConfigError */
+/**
+ * Returns the initial members of a new cluster, in ascending order of ID.
+ * @throws ConfigError
+ */
 export function initialClusterMembers(config: ServerConfig): MemberRecord[] {
   try {
     return initialMembers({

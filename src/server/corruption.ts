@@ -1,12 +1,12 @@
-// corruption.ts: finds out that members disagree although they should not be able to. They compare
-// hashes of what they hold, by asking each other's peer port for GET /members/hashkv:
+// This module detects members whose data has diverged. Members compare hashes of their key-value
+// stores by calling GET /members/hashkv on each other's peer port. There are three checks:
 //
-//     initially      a member before it serves: it does not start when another one differs from it
-//     periodically   the leader, of all revisions up to its newest one
-//     compaction     the leader, of what compactions left behind, which costs nothing
+//     initial      run by a member before it serves; it does not start if a peer differs
+//     periodic     run by the leader, over all revisions up to its latest one
+//     compaction   run by the leader, with the hashes that compactions computed anyway
 //
-// The leader raises the alarm CORRUPT, which stops all writes instead of letting the difference
-// grow. The rules are those of etcd.
+// On a mismatch the leader raises the CORRUPT alarm, which stops all writes so that the difference
+// cannot grow. The rules are the same as in etcd.
 
 import type { Clock } from '../platform/clock.js'
 import type { Log, LogFields } from '../platform/log.js'
@@ -22,20 +22,26 @@ interface CorruptionCheckDeps {
   memberId: bigint
   log: Log
   members(): readonly MemberRecord[]
-  /** 0: the newest. */
+  /** Hashes the local store up to `revision`, where 0 means the latest revision. */
   hashKv(revision: number): Promise<PeerHashKv>
-  /** @throws EtcdError compacted, futureRevision, and what asking throws */
+  /**
+   * Requests the hash at `revision` from a peer.
+   * @throws EtcdError compacted, futureRevision; any error of the peer request
+   */
   fetchPeerHash(url: string, revision: number): Promise<PeerHashKv>
 }
 
-/** What the leader may do beside. */
+/** The additional dependencies of the checks that the leader runs. */
 export interface LeaderCheckDeps extends CorruptionCheckDeps {
-  /** Resolves when everything acknowledged before is applied here. */
+  /** Resolves when this member has applied every write that was acknowledged before the call. */
   linearizable(): Promise<void>
-  /** Raises the alarm for a member; 0n: for nobody knows whom. */
+  /**
+   * Raises the CORRUPT alarm for a member. An `id` of 0n means that the corrupt member is unknown.
+   */
   alarm(id: bigint): Promise<unknown>
 }
 
+/** Builds the dependencies of the corruption checks from those of a member's services. */
 export function corruptionCheckDeps(deps: ServiceDeps): CorruptionCheckDeps {
   const { memberId, log, membership, store, clock, peerRequestOptions } = deps
   return {
@@ -47,14 +53,14 @@ export function corruptionCheckDeps(deps: ServiceDeps): CorruptionCheckDeps {
   }
 }
 
-/** What another member has at a revision; no hash when it does not tell. */
+/** The hash of a peer at a revision, or the error if the peer did not return one. */
 interface PeerHashResult {
   readonly id: bigint
   readonly hash?: PeerHashKv
   readonly error?: Error
 }
 
-/** All others are asked at once, each at its URLs one after the other. */
+/** Queries all peers concurrently, trying the URLs of each peer in order. */
 function queryPeerHashes(deps: CorruptionCheckDeps, revision: number): Promise<PeerHashResult[]> {
   const peers = deps.members().filter(({ id }) => id !== deps.memberId)
   return Promise.all(peers.map((member) => queryPeerHash(deps, member, revision)))
@@ -83,9 +89,10 @@ async function queryPeerHash(
 }
 
 /**
- * A member must not serve data that differ from others'. Those that are away, behind or compacted
- * further have nothing to compare.
- * @throws Error
+ * Runs the initial check, because a member must not serve data that differs from that of its peers.
+ * Peers that are unreachable, behind or compacted to another revision cannot be compared and are
+ * skipped.
+ * @throws Error on a mismatch
  */
 export async function runInitialCorruptionCheck(deps: CorruptionCheckDeps): Promise<void> {
   const { memberId, log } = deps
@@ -125,7 +132,10 @@ function comparisonLogFields(localHash: PeerHashKv, peerHash: PeerHashKv | undef
   }
 }
 
-/** The first that is found wrong gets the alarm, which holds for the whole cluster. */
+/**
+ * Runs the periodic check. The alarm is raised for the first member with a mismatch, and it affects
+ * the whole cluster.
+ */
 export async function runPeriodicCorruptionCheck(deps: LeaderCheckDeps): Promise<void> {
   const { memberId, log } = deps
   const before = await deps.hashKv(0)
@@ -155,7 +165,10 @@ export async function runPeriodicCorruptionCheck(deps: LeaderCheckDeps): Promise
   if (first !== undefined) await deps.alarm(first)
 }
 
-/** The leader was asked before its followers and after them, and none may be ahead of it. */
+/**
+ * Returns the log message for a follower that is inconsistent with the leader, or undefined. The
+ * leader was hashed `before` and `after` its followers, so no follower may be ahead of `after`.
+ */
 function findInconsistency(
   peerHash: PeerHashKv,
   before: PeerHashKv,
@@ -175,16 +188,17 @@ function findInconsistency(
 }
 
 interface CompactionCheckDeps extends LeaderCheckDeps {
-  /** Oldest first. */
+  /** Returns the hashes of recent compactions, oldest first. */
   compactionHashes(): readonly RevisionHash[]
 }
 
 /**
- * Compares what compactions left behind. All members compact at the same revisions, and each
- * remembers the hash of what it went through then: no member has to look at its data again.
+ * Compares the hashes that compactions computed. All members compact at the same revisions and
+ * remember the hash of the data that they scanned, so no member has to read its data again.
  *
- * A revision counts as checked when all members had the same hash for it. One that is still
- * compacting, or away, leaves the revision for the next time; an older one is looked at instead.
+ * A revision counts as checked once all members have reported the same hash for it. If a member is
+ * still compacting or is unreachable, that revision is left for the next run and an older one is
+ * tried.
  */
 export class CompactionCheck {
   readonly #deps: CompactionCheckDeps
@@ -209,7 +223,10 @@ export class CompactionCheck {
     log.info('finished compaction hash check', { 'number-of-hashes-checked': count })
   }
 
-  /** False: some could not be compared, and none of the others differed. */
+  /**
+   * Returns false if the result is inconclusive: some peers could not be compared, and none of the
+   * others differed.
+   */
   async #compare(localHash: RevisionHash, results: readonly PeerHashResult[]): Promise<boolean> {
     const { memberId, log } = this.#deps
     const membersByHash = new Map([[localHash.hash, [memberId]]])
@@ -238,7 +255,10 @@ export class CompactionCheck {
     return true
   }
 
-  /** A majority is right, so that the others are wrong; without one nobody knows who is. */
+  /**
+   * Raises the alarm for each member that disagrees with the majority. Without a majority, the
+   * corrupt member is unknown and the alarm is raised for ID 0.
+   */
   async #raiseAlarms(
     localHash: RevisionHash,
     membersByHash: ReadonlyMap<number, readonly bigint[]>,
@@ -264,7 +284,10 @@ export class CompactionCheck {
   }
 }
 
-/** In steps, as a large store takes seconds. @throws EtcdError compacted, futureRevision */
+/**
+ * Hashes the store in steps and yields between them, because a large store takes seconds.
+ * @throws EtcdError compacted, futureRevision
+ */
 export async function hashStore(
   store: Store,
   clock: Pick<Clock, 'after'>,

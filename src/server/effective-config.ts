@@ -1,5 +1,6 @@
-// effective-config.ts: what a member runs with, given or by default, as the first line of its log
-// says it. Names and forms are etcd's, because people and programs compare members by that line.
+// This module builds the fields of a member's first log line, which lists the effective
+// configuration including defaults. Names and formats match etcd's, because users and programs
+// compare members by that line.
 import { availableParallelism, cpus } from 'node:os'
 import type { Files } from '../platform/files.js'
 import type { LogFields, LogValue } from '../platform/log.js'
@@ -20,7 +21,7 @@ export async function effectiveConfig(config: ServerConfig, files: Files): Promi
     'member-dir': memberDir,
     ...Object.fromEntries(Object.entries(settings).flatMap(toLogEntries(config))),
     'quota-backend-bytes': config.quotaBackendBytes || defaultQuotaBytes,
-    'v2-deprecation': 'write-only', // nothing of the API of etcd 2 is there to be read
+    'v2-deprecation': 'write-only', // The v2 API cannot be read on this server.
   }
 }
 
@@ -41,7 +42,8 @@ const toLogEntries =
   (config: ServerConfig) =>
   ([name, { flag, kind, log }]: [string, Setting]): [string, LogValue][] => {
     if (log === undefined) return []
-    const value = config[name as keyof ServerConfig] as LogValue // no kind of object is logged
+    // No setting with an object value is logged.
+    const value = config[name as keyof ServerConfig] as LogValue 
     return [[log === true ? flag : log, formatSettingValue(kind, value, config) ?? '']]
   }
 
@@ -55,7 +57,10 @@ function formatSettingValue(
   return isDuration ? formatMilliseconds(Number(value)) : value
 }
 
-/** A directory that cannot be read ends the start a little later, with its reason. */
+/**
+ * Returns whether `walDir` contains a WAL segment. Read errors are ignored, because the startup
+ * reports them shortly afterwards.
+ */
 async function hasWal(walDir: string, files: Files): Promise<boolean> {
   const names = await files.list(walDir).catch(() => [])
   return names.some((name) => parseSegmentName(name) !== undefined)

@@ -1,11 +1,11 @@
-// leader-leases.ts: what only the leader knows of a lease: its time. Other members ask the leader
-// for their clients.
+// `LeaderLeases` renews leases and reads their remaining TTL. Only the leader tracks lease expiry,
+// so other members forward these requests to it.
 //
-// A member may have been replaced without knowing it: it was suspended, cut off, or waits for its
-// disk. What such a one promised of a lease would be worth nothing, so a leader first makes sure
-// that it still leads and has applied what was committed, as for a read (etcd does so from 3.5 on).
-// And nobody may lead for a moment, or a new leader may not keep the time yet: who asks for a
-// client asks again until the time of a request is out.
+// A leader may have been replaced without knowing it, because it was suspended, partitioned or
+// blocked on its disk. A TTL from such a member would be meaningless. The leader therefore first
+// confirms that it still leads and has applied all committed entries, as for a linearizable read
+// (etcd does so since 3.5). There may also briefly be no leader, or a new leader that does not
+// track expiry yet, so requests are retried until the request timeout expires.
 
 import type { Clock } from '../platform/clock.js'
 import { EtcdError } from '../protocol/etcd/rpc-errors.js'
@@ -16,16 +16,22 @@ import type { Node } from './node.js'
 import { leaseTimeToLive, type PeerRequestOptions, renewLease } from './peer/client.js'
 import type { LeaseTtl } from './peer/transport.js'
 
-/** As etcd: between two questions to a leader. */
+/** The delay between two attempts to reach the leader, as in etcd. */
 const retryDelayMs = 50
-/** Beyond an election timeout: who is silent for longer leads no more. */
+/**
+ * Added to the election timeout to form the timeout of a forwarded request. A leader that is silent
+ * for longer has been replaced.
+ */
 const forwardTimeoutMarginMs = 1_000
 
 interface LeaderLeasesDeps {
   memberId: bigint
   lessor: Lessor
   store: Pick<Store, 'revision'>
-  /** Has the log say what a lease has left; undefined where that is not asked for. */
+  /**
+   * Writes the remaining TTL of a lease to the Raft log. Undefined if lease checkpoints are
+   * disabled.
+   */
   writeCheckpoint: ((checkpoint: LeaseCheckpoint) => Promise<void>) | undefined
   membership: Pick<Membership, 'member'>
   node: Pick<Node, 'leader' | 'linearizable'>
@@ -43,7 +49,8 @@ export class LeaderLeases {
   }
 
   /**
-   * The TTL that begins anew; undefined: no such lease, or nobody cares any more.
+   * Renews a lease on the leader and returns its new TTL in seconds. Returns undefined if the lease
+   * does not exist or `signal` was aborted.
    * @throws EtcdError noLeader, timeout
    */
   renew(id: bigint, signal: AbortSignal): Promise<number | undefined> {
@@ -51,24 +58,35 @@ export class LeaderLeases {
     return this.#callLeader(signal, () => this.renewAsLeader(id), remote)
   }
 
-  /** Undefined: no such lease, or nobody cares any more. @throws EtcdError noLeader, timeout */
+  /**
+   * Reads the remaining TTL of a lease from the leader. Returns undefined if the lease does not
+   * exist or `signal` was aborted.
+   * @throws EtcdError noLeader, timeout
+   */
   timeToLive(id: bigint, keys: boolean, signal: AbortSignal): Promise<LeaseTtl | undefined> {
     const remote = (url: string) => leaseTimeToLive(url, id, keys, this.#forwardOptions())
     return this.#callLeader(signal, () => this.timeToLiveAsLeader(id), remote)
   }
 
-  /** What a leader says. @throws EtcdError notLeader, timeoutWaitAppliedIndex */
+  /**
+   * Renews a lease on this member, which must be the leader.
+   * @throws EtcdError notLeader, timeoutWaitAppliedIndex
+   */
   async renewAsLeader(id: bigint): Promise<number | undefined> {
     await this.#confirmLeadership()
     const { lessor, writeCheckpoint } = this.#deps
-    // In one turn with the renewal, or no other checkpoint could be proposed in between.
+    // Clear any checkpointed TTL as part of the renewal, so that no other checkpoint can be
+    // proposed in between.
     const clearingCheckpoint =
       writeCheckpoint === undefined ? undefined : lessor.prepareCheckpointReset(id)
     if (clearingCheckpoint !== undefined) await writeCheckpoint?.(clearingCheckpoint)
     return lessor.renew(id)
   }
 
-  /** @throws EtcdError notLeader, timeoutWaitAppliedIndex */
+  /**
+   * Reads the remaining TTL on this member, which must be the leader.
+   * @throws EtcdError notLeader, timeoutWaitAppliedIndex
+   */
   async timeToLiveAsLeader(id: bigint): Promise<LeaseTtl | undefined> {
     await this.#confirmLeadership()
     const { lessor, store } = this.#deps
@@ -95,7 +113,10 @@ export class LeaderLeases {
     if (node.leader !== memberId) throw new EtcdError('notLeader')
   }
 
-  /** `here` when this member leads, else `there` with a URL of the leader, until one answers. */
+  /**
+   * Calls `local` if this member is the leader, and otherwise `remote` with each URL of the leader.
+   * Retries until a call succeeds or the request times out.
+   */
   async #callLeader<T>(
     signal: AbortSignal,
     local: () => Promise<T | undefined>,
@@ -111,12 +132,13 @@ export class LeaderLeases {
         try {
           return await (isLeader ? local() : remote(url))
         } catch (error) {
-          const isLocalBug = isLeader && !(error instanceof EtcdError) // asking again mends no fault
+          // A retry cannot fix a local bug.
+          const isLocalBug = isLeader && !(error instanceof EtcdError) 
           if (isLocalBug || (error instanceof EtcdError && error.code === 'stopped')) throw error
           lastError = new EtcdError('timeout', { cause: error })
         }
       }
-      // A leader that gave no answer may be one that is gone.
+      // A leader that did not respond may have gone away in the meantime.
       if (clock.now() >= deadlineMs)
         throw node.leader === 0n ? new EtcdError('noLeader') : lastError
       await new Promise<void>((resolve) => clock.after(retryDelayMs, resolve).hold?.())

@@ -1,7 +1,7 @@
-// leadership.ts: who leads; what the time of the last election says about requests that were not
-// answered (a client that is told why may do better than to repeat at once); and how a leader gives
-// its place to another member: because a client asks for it, or because it stops, so that the
-// others need not wait for its silence.
+// `Leadership` tracks the current leader and the time of the last election. From these it derives
+// why a request timed out, so that the client can do better than retry immediately. It also
+// transfers leadership, either at a client's request or before the leader stops, so that the other
+// members do not have to wait for an election timeout.
 
 import type { Clock } from '../platform/clock.js'
 import type { Log } from '../platform/log.js'
@@ -13,7 +13,7 @@ import type { Node } from './node.js'
 import type { PeerTransport } from './peer/transport.js'
 import type { ProgressView } from './raft/raw-node.js'
 
-/** A member among the others. */
+/** This member's view of its cluster. */
 interface ClusterView {
   memberId: bigint
   membership: Pick<Membership, 'list'>
@@ -26,7 +26,7 @@ interface LeadershipDeps extends ClusterView {
   log: Log
   heartbeatIntervalMs: number
   electionTimeoutMs: number
-  /** How long a request may take, and so a handover. */
+  /** The timeout of a request, which also limits a leadership transfer. */
   requestTimeoutMs: number
 }
 
@@ -39,7 +39,7 @@ export class Leadership {
     this.#deps = deps
   }
 
-  /** What happened, as etcd says it. */
+  /** Records a change of leader, and returns etcd's log message for it. */
   onLeader(leader: bigint, term: number): string {
     const previousLeader = this.#leader
     this.#leader = leader
@@ -50,7 +50,7 @@ export class Leadership {
     return `raft.node: ${localId} changed leader from ${from} to ${to} at term ${term}`
   }
 
-  /** Why a request with this deadline was not answered in time. */
+  /** Returns the error that explains why a request with this deadline timed out. */
   timeoutReason(deadlineMs: number): EtcdError {
     const { electionTimeoutMs, requestTimeoutMs, memberId } = this.#deps
     const startedMs = deadlineMs - requestTimeoutMs
@@ -66,7 +66,10 @@ export class Leadership {
     return new EtcdError(isConnected ? 'timeout' : 'timeoutDueToConnectionLost')
   }
 
-  /** @throws EtcdError notLeader, badLeaderTransferee; RpcError when it takes too long */
+  /**
+   * Transfers leadership to another voting member.
+   * @throws EtcdError notLeader, badLeaderTransferee; RpcError if the transfer times out
+   */
   async moveLeader(memberId: bigint): Promise<void> {
     const { node, membership } = this.#deps
     if (!node.isLeader) throw new EtcdError('notLeader')
@@ -75,7 +78,10 @@ export class Leadership {
     await this.#transfer(memberId)
   }
 
-  /** Does what it can: one that leads nobody, or cannot, stops all the same. */
+  /**
+   * Tries to transfer leadership before this member stops. This is best effort: the member also
+   * stops if there is no successor or the transfer fails.
+   */
   async beforeStop(): Promise<void> {
     const { node, log } = this.#deps
     if (!node.isLeader || node.hasFailed) return
@@ -101,13 +107,13 @@ export class Leadership {
     return connectedCount >= Math.floor(members.length / 2) + 1
   }
 
-  /** Asks raft to hand over and looks every heartbeat whether it has happened. */
+  /** Starts the transfer in Raft, and polls for its completion at every heartbeat interval. */
   async #transfer(to: bigint): Promise<void> {
     const { node, clock, heartbeatIntervalMs, requestTimeoutMs } = this.#deps
     node.transferLeader(to)
     const deadlineMs = clock.now() + requestTimeoutMs
     while (node.leader !== to) {
-      // Raft gives up after an election timeout; waiting longer would change nothing.
+      // Raft aborts a transfer after an election timeout, so waiting any longer is pointless.
       const isAborted = node.isLeader && node.status().leadTransferee === 0n
       if (isAborted || clock.now() >= deadlineMs) {
         const problem = 'etcdserver: request timed out, leader transfer took too long'
@@ -121,8 +127,9 @@ export class Leadership {
 }
 
 /**
- * Who should lead next: the voter that has been connected longest. Just after a start, streams may
- * not stand yet though all answer: then the one that is known to hold most of the log.
+ * Chooses the next leader: the voter that has been connected longest. Shortly after startup, peers
+ * may respond although no stream is established yet. In that case it chooses the voter that is
+ * known to have the most log entries.
  */
 export function chooseSuccessor(
   { memberId, membership, transport }: ClusterView,

@@ -1,15 +1,19 @@
-// log-outputs.ts: where the lines of a server's log go: standard streams and files, to all of them.
+// This module writes each line of the server's log to all configured outputs, which are standard
+// streams and files.
 import { LogFile, type LogFileOptions } from '../platform/log-file.js'
 import { formatSystemError } from '../platform/system-error.js'
 import { ConfigError } from './config.js'
 
 interface LogOutputsDeps extends LogFileOptions {
-  /** Standard streams. */
+  /** The functions that write a line to stdout or stderr. */
   streams: readonly ((line: string) => void)[]
   files: readonly string[]
 }
 
-/** @throws ConfigError with etcd's text for a file that cannot be opened */
+/**
+ * Opens the log files and returns a writer for all outputs.
+ * @throws ConfigError with etcd's text if a file cannot be opened
+ */
 export function openLogOutputs({ streams, files, ...deps }: LogOutputsDeps) {
   const logFiles = files.map((file) => {
     try {

@@ -1,19 +1,21 @@
-// reminder.ts: when to log a problem that every try meets again: as it begins, now and then while
-// it lasts, and when it is over.
+// `LogThrottle` decides when to log a problem that recurs on every attempt: when it first occurs,
+// periodically while it lasts, and when it ends.
 import type { Clock } from '../platform/clock.js'
 
 const intervalMs = 10 * 60 * 1000
 
 export class LogThrottle {
   readonly #clock: Pick<Clock, 'now'>
-  /** Undefined: there is no problem. */
+  /**
+   * The earliest time at which the problem is logged again, or undefined if there is no problem.
+   */
   #nextLogAtMs: number | undefined
 
   constructor(clock: Pick<Clock, 'now'>) {
     this.#clock = clock
   }
 
-  /** To be asked after each failure. */
+  /** Records a failure, and returns whether it should be logged. */
   shouldLogFailure(): boolean {
     const nowMs = this.#clock.now()
     if (this.#nextLogAtMs !== undefined && nowMs < this.#nextLogAtMs) return false
@@ -21,7 +23,7 @@ export class LogThrottle {
     return true
   }
 
-  /** To be asked after each success: whether there were failures before it. */
+  /** Records a success, and returns whether it ends a series of failures. */
   shouldLogRecovery(): boolean {
     const wasFailing = this.#nextLogAtMs !== undefined
     this.#nextLogAtMs = undefined

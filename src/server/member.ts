@@ -1,6 +1,6 @@
-// member.ts: one member at work, without a network: state, log, raft and what runs beside them.
-// It begins where recovery left off and is ready once it leads or knows who does, and has applied
-// what the leader's first entry confirms.
+// `Member` composes a running member without its listeners: the state, the log, Raft and the
+// background tasks. It starts from the result of recovery. It becomes ready once it knows the
+// leader (which may be itself) and has applied the entries that the leader's first entry commits.
 import { type ConfChange, ConfChangeType } from '../protocol/etcd/gen/raft.js'
 import { EtcdError } from '../protocol/etcd/rpc-errors.js'
 import type { LeaseCheckpoint } from '../storage/lease/lessor.js'
@@ -36,19 +36,19 @@ import type { ServiceDeps } from './rpc/service-deps.js'
 import { SlowRequests } from './slow-requests.js'
 import { IndexWait, NoLeaderMonitor, RequestWait } from './wait.js'
 
-/** As etcd: how long a member that was removed goes on to listen. */
+/** How long a removed member keeps running, as in etcd. */
 const removedGraceMs = 1_000
-/** As etcd: five seconds and two elections. */
+/** The timeout of a request, as in etcd: five seconds plus two election timeouts. */
 const requestTimeoutMs = (config: ServerConfig) => 5_000 + 2 * config.electionTimeoutMs
 
 /**
- * Runs from start() until close(). `service` is what the network gives requests to; those that come
- * before the member is ready wait.
+ * A member runs from `start` until `close`. The listeners pass requests to `service`, and requests
+ * that arrive before the member is ready wait.
  */
 export class Member {
   readonly service: ServiceDeps
   readonly ready: Promise<void>
-  /** Resolves with the reason if the member cannot go on. */
+  /** Resolves with the error if the member fails and cannot continue. */
   readonly failed: Promise<Error>
   readonly #config: ServerConfig
   readonly #recovered: RecoveredMember
@@ -69,9 +69,14 @@ export class Member {
   readonly #leadership: Leadership
   readonly #versionMonitor: VersionMonitor
   readonly #publication: Publication
-  /** Undefined: this member has a past, or nobody to ask for it. */
+  /**
+   * Undefined if this member has taken part in a cluster before, or has no peer network to check
+   * that with.
+   */
   readonly #firstStart: FirstStartCheck | undefined
-  /** How others reach this member and it them; undefined for one that stays alone. */
+  /**
+   * The transport between this member and its peers. Undefined for a member without a peer network.
+   */
   readonly transport: PeerTransport | undefined
   readonly #peers: PeerLink | undefined
   #isAbandoned = false
@@ -116,7 +121,7 @@ export class Member {
       retryMs: config.heartbeatIntervalMs,
       fetchVersions: async () => [
         ...(await fetchPeerVersions(this.#sharedDeps())),
-        config.maxClusterVersion, // for members that come later
+        config.maxClusterVersion, // Older members may join later.
       ],
     })
     this.ready = this.#publication.ready
@@ -128,7 +133,10 @@ export class Member {
     })
   }
 
-  /** What parts of a member are made with; those that are made before the transport lack it. */
+  /**
+   * Returns the dependencies that most components share. `transport` is undefined for components
+   * that are created before it.
+   */
   #sharedDeps() {
     const { memberId, state } = this.#recovered
     const { clock, log } = this.#platform
@@ -167,7 +175,7 @@ export class Member {
     })
   }
 
-  /** Begins to take part. `clientUrls` is where clients are told to come. */
+  /** Starts Raft and the background tasks. `clientUrls` are the URLs to advertise to clients. */
   start(clientUrls: readonly string[]): void {
     this.#clientUrls = clientUrls
     this.#timers = this.#startTimers()
@@ -177,7 +185,7 @@ export class Member {
     this.#firstStart?.attempt()
   }
 
-  /** Stops taking part, and writes a last checkpoint unless the member failed. */
+  /** Stops the member, and writes a final checkpoint unless the member failed or was abandoned. */
   async close(): Promise<void> {
     for (const timer of this.#timers) timer.cancel()
     this.#firstStart?.cancel()
@@ -190,12 +198,15 @@ export class Member {
       : this.#checkpointer?.close())
   }
 
-  /** From now on close() tells nobody and saves nothing. */
+  /** Makes `close` skip the leadership transfer and the final checkpoint. */
   abandon(): void {
     this.#isAbandoned = true
   }
 
-  /** A single voter has nobody to wait for, once the log has told it that it is one. */
+  /**
+   * Campaigns immediately if the membership contains no other member, because there are no votes to
+   * wait for.
+   */
   #campaignIfAlone(): void {
     const { membership } = this.#recovered.state
     if (this.#node.leader === 0n && membership.size <= 1) this.#node.campaign()
@@ -208,16 +219,17 @@ export class Member {
     this.#startServingIfCaughtUp()
   }
 
-  /** What a member does once it knows its leader and has applied an entry of the leader's term. */
+  /** Starts the work that requires a known leader and an applied entry of that leader's term. */
   #startServingIfCaughtUp(): void {
     const { lessor } = this.#recovered.state
     if (this.#node.leader === 0n || this.#applier.position.term < this.#raft.term) return
-    // Leases run once all entries of former terms are applied: one of them may renew a lease.
+    // Lease expiry starts only after all entries of earlier terms are applied, because one of them
+    // may renew a lease.
     if (this.#node.isLeader && !lessor.isPrimary) {
       lessor.promote(this.#config.electionTimeoutMs)
       this.#versionMonitor.check()
     }
-    // One that may have lost its disk is not there for anybody.
+    // A member that may have lost its data directory must not publish itself or become ready.
     if (this.#firstStart?.isNew !== false) this.#publication.attempt(this.#clientUrls)
   }
 
@@ -225,7 +237,7 @@ export class Member {
     this.#platform.log.info(this.#leadership.onLeader(leader, this.#raft.term))
     this.#stats.lateHeartbeats.onLeader()
     if (!isLeader) this.#recovered.state.lessor.demote()
-    // After a restart there may be nothing left to apply.
+    // After a restart there may be no entries left to apply, so `#onApplied` may not run.
     this.#startServingIfCaughtUp()
   }
 
@@ -236,11 +248,14 @@ export class Member {
     this.#peers?.onConfChange(change)
     const isRemoved = change.type === ConfChangeType.ConfChangeRemoveNode
     if (isRemoved && change.node_id === memberId) this.#onRemoved()
-    // It may have been the one that held the version down.
+    // The removed member may have been the one that kept the cluster version low.
     else if (isRemoved) this.#versionMonitor.check()
   }
 
-  /** Leaves time for the last messages, so that the others learn what was committed. */
+  /**
+   * Fails the member after a grace period, so that its last messages can inform the peers of what
+   * was committed.
+   */
   #onRemoved(): void {
     this.#platform.clock.after(removedGraceMs, () => {
       this.#fail(new Error('the member has been permanently removed from the cluster'))
@@ -268,7 +283,7 @@ export class Member {
     })
   }
 
-  /** A leader's snapshot has replaced state and database. */
+  /** Called after a snapshot from the leader has replaced the state and the database. */
   #onSnapshotInstalled(position: LogPosition): void {
     this.#applier.jumpTo(position)
     this.#checkpointer?.jumpTo(position.index)
@@ -296,13 +311,13 @@ export class Member {
     )
   }
 
-  /** A database may have a compaction that was scheduled and not carried out there. */
+  /** Resumes a compaction that the database records as scheduled but not finished. */
   #resumeCompaction(): void {
     const { scheduledCompactRevision, finishedCompactRevision } = this.#recovered.state.store
     if (scheduledCompactRevision > finishedCompactRevision) void this.#remover.remove()
   }
 
-  /** Resolves when nothing is left that compactions so far have let go. */
+  /** Resolves when all records that are compacted so far have been removed. */
   async #removeCompacted(): Promise<void> {
     await this.#checkpointer?.beforeRemoval()
     await this.#remover.remove()
@@ -319,8 +334,9 @@ export class Member {
       clock,
       logger,
       apply: (entries) => {
-        // Not behind them: until they are applied, raft may ask for any of these entries. After a
-        // stop between two steps of a checkpoint the state is ahead of them.
+        // Trim only up to the entry before this batch, because Raft may read any of these entries
+        // until they are applied. The applier's position is no substitute: after a stop between two
+        // steps of a checkpoint, the state is ahead of these entries.
         const lastAppliedIndex = (entries[0]?.Index ?? 1) - 1
         trimLog(log, lastAppliedIndex, state.membership, snapshotCatchupEntries)
         this.#applier.apply(entries)
@@ -342,7 +358,8 @@ export class Member {
       onLeader: (leader, isLeader) => this.#onLeader(leader, isLeader),
       onApplied: () => this.#onApplied(),
       onFatal: (error) => {
-        // Nothing is applied any more: whoever waits for it would wait until the time is out.
+        // No more entries will be applied, so pending requests would otherwise wait until they time
+        // out.
         this.#wait.rejectAll(new EtcdError('stopped'))
         this.#fail(error)
       },

@@ -1,10 +1,12 @@
-// network.ts: how a member meets others: the transport of raft, and the questions beside it.
+// `Network` is how a member communicates with its peers: the Raft transport, and the HTTP requests
+// that are made outside Raft.
 import type { FetchMembers } from './membership/first-start.js'
 import type { PeerRequestOptions } from './peer/client.js'
 import type { PeerHandlers, PeerTransport } from './peer/transport.js'
 
 export interface Network {
   newTransport(handlers: PeerHandlers): PeerTransport
+  /** The options for HTTP requests to peers, such as TLS and the cluster ID. */
   peerRequestOptions: Partial<PeerRequestOptions>
   fetchMembers: FetchMembers
 }

@@ -1,16 +1,17 @@
-// node.ts: acts on the world for the raft core: the clock ticks it, requests are proposed to it,
-// and what it asks for is done here. One loop takes one Ready after the other.
+// `Node` drives the Raft core, which does no I/O itself. It ticks the core, passes proposals to it,
+// and executes each `Ready` that the core produces, one at a time in a single loop.
 //
-// The order inside a Ready is the safety argument. A message may promise only what is already on
-// disk, so saving comes before sending; only a leader sends first, because what it promises counts
-// itself by advance() alone. Committed entries were saved with an earlier Ready, so they are
-// applied while this one is on its way to the disk, and so are those that a majority confirms
-// meanwhile: no answer waits for the sync of a later batch. All that is proposed meanwhile goes out
-// with the next sync.
+// The order of the steps for a `Ready` is the safety argument. A message may promise only what is
+// already on disk, so saving comes before sending. Only a leader sends first, because its own
+// entries count towards the quorum only in `advance`. Committed entries were saved with an earlier
+// `Ready`, so they are applied while the current one is being written, as are entries that a quorum
+// acknowledges in the meantime. No response therefore waits for the sync of a later batch.
+// Everything that is proposed in the meantime is written with the next sync.
 //
-// A change of the membership takes effect only when the disk knows that it is committed, which
-// costs a sync of its own. Other entries are committed anew after a crash, by the same members. But
-// of four members whose leader was removed and has gone, two that forget it wait for a third.
+// A membership change takes effect only after its commit index is on disk, which costs an extra
+// sync. Other entries do not need this, because the same members commit them again after a crash.
+// But if the leader of four members was removed and has stopped, two members that forgot the
+// removal would wait for a third vote.
 
 import type { Clock, Timer } from '../platform/clock.js'
 import type { Log } from '../platform/log.js'
@@ -32,24 +33,31 @@ import { ReadRounds } from './read-rounds.js'
 
 export interface NodeDeps {
   raft: RawNode
-  /** What raft reads back; filled here after each save. */
+  /** The in-memory log that Raft reads. `Node` appends to it after each save. */
   log: MemoryStorage
   wal: Pick<Wal, 'save'>
   clock: Clock
   logger: Log
-  /** Puts committed entries into effect, synchronously and in order. */
+  /** Applies committed entries, synchronously and in order. */
   apply(entries: readonly Entry[]): void
-  /** Hands messages to other members; returns at once, and may lose them. */
+  /** Sends messages to peers. It returns immediately, and messages may be lost. */
   send(messages: readonly Message[]): void
-  /** Keeps a leader's snapshot in the log, before it takes effect. */
+  /**
+   * Persists a snapshot from the leader and records it in the WAL, before the snapshot is applied.
+   */
   saveSnapshot(snapshot: Snapshot): Promise<void>
-  /** Replaces the whole state by the snapshot that was saved. */
+  /** Replaces the whole state with the saved snapshot. */
   applySnapshot(snapshot: Snapshot): Promise<void>
-  /** Called when the leader changes, before anything of the new term applies. 0n: none known. */
+  /**
+   * Called when the leader changes, before any entry of the new term is applied. A `leader` of 0n
+   * means that none is known.
+   */
   onLeader(leader: bigint, isLeader: boolean): void
-  /** Called after entries were applied, with the index reached. */
+  /** Called after entries were applied, with the index of the last one. */
   onApplied(index: number): void
-  /** The log failed or the state is wrong: the member cannot go on. */
+  /**
+   * Called when the member cannot continue, because the WAL failed or the state is inconsistent.
+   */
   onFatal(error: Error): void
 }
 
@@ -57,21 +65,29 @@ interface NodeOptions {
   heartbeatIntervalMs: number
   /** How long a read may wait for a quorum. */
   requestTimeoutMs: number
-  /** False: acknowledge before the log is on disk. */
+  /** If false, entries are acknowledged before the WAL is synced to disk. */
   sync: boolean
-  /** Hears nobody and asks for no votes before takePart(). */
+  /**
+   * If true, the node ignores all messages and does not campaign until `endIsolation` is called.
+   */
   isIsolated?: boolean
 }
 
-/** Pause before a save is tried again when the disk is full. */
+/** The delay before a save is retried when the disk is full. */
 const fullDiskRetryMs = 500
 
-/** Until when, and for whom, a proposal may wait for a leader. */
+/** The conditions under which a proposal may wait for a leader. */
 export interface ProposalConditions {
   deadlineMs: number
-  /** Who waits for the outcome. Its signal is only looked at in need: to make one costs. */
+  /**
+   * The caller that waits for the outcome. Its `signal` is read only when needed, because creating
+   * one is expensive.
+   */
   caller?: { readonly signal: AbortSignal } | undefined
-  /** What only a leader may want: it neither waits nor is it passed on to another one. */
+  /**
+   * If true, the proposal is valid only while this member is the leader. It neither waits for a
+   * leader nor is forwarded to one.
+   */
   asLeader?: boolean | undefined
 }
 
@@ -79,25 +95,34 @@ export class Node {
   readonly #deps: NodeDeps
   readonly #options: NodeOptions
   #ticker: Timer | undefined
-  /** Index of the last entry that was handed to `apply`. */
+  /** The index of the last entry that was passed to `apply`. */
   applied: number
-  /** Up to where the disk knows what is committed, at least. */
+  /** A lower bound of the commit index that is stored on disk. */
   #durableCommit: number
-  /** Proposals that no leader has taken yet. As many as requests may wait: each belongs to one. */
+  /**
+   * The proposals that no leader has accepted yet. Each belongs to a pending request, so the limit
+   * on those also bounds this list.
+   */
   #queuedProposals: (ProposalConditions & { tryPropose(): boolean })[] = []
-  /** The save under way waits for room; until there is some, this member is as good as cut off. */
+  /**
+   * True while the current save waits for disk space. Until there is some, this member is
+   * effectively partitioned from its peers.
+   */
   isDiskFull = false
   readonly #fullDiskLogThrottle: LogThrottle
-  /** All that the Ready under way has to apply is applied; only its save is not over. */
+  /**
+   * True when all committed entries of the current `Ready` are applied and only its save is
+   * outstanding.
+   */
   #isOnlySavePending = false
   #isIsolated: boolean
   #wake: () => void = () => {}
   #stopping = false
-  /** It stopped by itself, because it could not go on. */
+  /** True if the node stopped itself after a fatal error. */
   hasFailed = false
-  /** 0n: none known. */
+  /** The ID of the leader, or 0n if none is known. */
   leader = 0n
-  /** How often there was another leader than before, the first one included. */
+  /** The number of leader changes, including the first leader. */
   leadersSeen = 0
   isLeader = false
   readonly #reads: ReadRounds
@@ -113,10 +138,11 @@ export class Node {
     this.#fullDiskLogThrottle = new LogThrottle(clock)
     const sendReadIndex = (context: Buffer) => {
       raft.readIndex(context)
-      // A member that is alone needs nobody to confirm its reads, and no disk.
+      // A single member needs neither a peer nor the disk to confirm a read.
       if (this.isDiskFull) {
         this.#deliverReadStates(raft.takeReadStates())
-        // The loop, which waits for room, cannot ask for those who came meanwhile.
+        // The loop is waiting for disk space, so it cannot start a round for the reads that arrived
+        // in the meantime.
         this.#reads.startRound()
       }
       this.#wake()
@@ -124,20 +150,29 @@ export class Node {
     this.#reads = new ReadRounds({ clock, log: logger, ...options, sendReadIndex }, applied)
   }
 
-  /** Begins to act. Not done by the constructor, because `apply` and its like may need the node. */
+  /**
+   * Starts the ticker and the loop. The constructor does not do this, because callbacks such as
+   * `apply` may need the node.
+   */
   start(): void {
     const { clock } = this.#deps
     this.#ticker = clock.every(this.#options.heartbeatIntervalMs, () => this.#tick())
     this.#running = this.#run()
   }
 
-  /** From now on it is one of the others. They have answered it: who leads will be heard soon. */
+  /**
+   * Ends the isolation that `isIsolated` set up. The peers have already responded, so any leader
+   * will make contact soon and the election wait can be shortened.
+   */
   endIsolation(): void {
     this.#isIsolated = false
     this.#deps.raft.fastForwardElection()
   }
 
-  /** Rounds of the quorum that took too long, and that were given up for another reason. */
+  /**
+   * The numbers of ReadIndex rounds that timed out (`slow`) and that failed for another reason
+   * (`failed`).
+   */
   get readStats(): { slow: number; failed: number } {
     return this.#reads.stats
   }
@@ -147,16 +182,17 @@ export class Node {
   }
 
   /**
-   * Without a leader, or while it is being replaced, the proposal waits for the next one until its
-   * deadline on the clock, or until its caller has gone: nothing is proposed for somebody who was
-   * told already that there is no answer.
-   * @throws EtcdError stopped; diskFull; notLeader for a leader's own matter
+   * Proposes an entry. If there is no leader, or a leadership transfer is in progress, the proposal
+   * waits for the next leader until its deadline passes or its caller cancels. Nothing is proposed
+   * on behalf of a caller that has already received an error.
+   * @throws EtcdError stopped, diskFull; notLeader if `asLeader` is set and this member cannot
+   * propose as the leader
    */
   propose(data: Buffer, conditions: ProposalConditions): void {
     this.#submit(() => this.#deps.raft.propose(data), conditions)
   }
 
-  /** As propose(). */
+  /** Proposes a membership change. It waits and throws as `propose` does. */
   proposeConfChange(change: ConfChange, conditions: ProposalConditions): void {
     this.#submit(() => this.#deps.raft.proposeConfChange(change), conditions)
   }
@@ -166,9 +202,13 @@ export class Node {
     this.#wake()
   }
 
-  /** A message from another member. What contradicts the log ends this member, not the caller. */
+  /**
+   * Passes a message from a peer to Raft. A message that contradicts the log fails this member
+   * instead of throwing to the caller.
+   */
   step(message: Message): void {
-    // Answers would have to wait for the disk; raft survives the loss, and its leader sends again.
+    // With a full disk, any response would have to wait for it. Raft tolerates lost messages, and
+    // the leader sends them again.
     if (this.#stopping || this.isDiskFull || this.#isIsolated) return
     try {
       this.#deps.raft.step(message)
@@ -195,8 +235,8 @@ export class Node {
   }
 
   /**
-   * Resolves when a read from the local state sees every write acknowledged before the call.
-   * Reads that come together share one round of the quorum.
+   * Resolves when a read from the local state sees every write that was acknowledged before the
+   * call. Concurrent reads share one ReadIndex round.
    * @throws EtcdError timeout, stopped
    */
   linearizable(): Promise<void> {
@@ -204,7 +244,9 @@ export class Node {
     return this.#reads.join()
   }
 
-  /** Stops the loop after the Ready under way. Whoever waits is told that the server stopped. */
+  /**
+   * Stops the loop after the current `Ready`. Pending reads are rejected with the `stopped` error.
+   */
   async close(): Promise<void> {
     this.#stopping = true
     this.#ticker?.cancel()
@@ -215,7 +257,8 @@ export class Node {
 
   #tick(): void {
     const { raft } = this.#deps
-    // With a full disk a leader finds out that nobody answers; others have nothing to ask for.
+    // With a full disk, a leader keeps ticking so that it notices that it has lost its quorum.
+    // Other members must not campaign.
     const isPartitioned = this.#isIsolated || (this.isDiskFull && raft.role !== 'leader')
     if (!isPartitioned) raft.tick()
     this.#reads.tick()
@@ -244,22 +287,28 @@ export class Node {
     this.#deps.onFatal(error)
   }
 
-  /** `take` gives the proposal to raft; false: it does not take it. */
+  /**
+   * Submits a proposal or queues it. `tryPropose` passes it to Raft and returns false if Raft does
+   * not accept it.
+   */
   #submit(tryPropose: () => boolean, conditions: ProposalConditions): void {
     if (this.#stopping) throw new EtcdError('stopped')
     if (this.isDiskFull) throw new EtcdError('diskFull')
     const isLeader = this.#deps.raft.role === 'leader'
     if (conditions.asLeader === true && !isLeader) throw new EtcdError('notLeader')
-    // A follower passes it on in the next round of its loop, if somebody still waits for it then.
-    // After a standstill it reads requests and their cancellations together; and the save under way
-    // may take until the disk has room again.
+    // A follower forwards the proposal in the next iteration of its loop, and only if the caller is
+    // still waiting then. After a stall, the follower reads requests together with their
+    // cancellations, and the current save may last until the disk has free space again.
     const isAccepted = isLeader && tryPropose()
     if (!isAccepted && conditions.asLeader === true) throw new EtcdError('notLeader')
     if (!isAccepted) this.#queuedProposals.push({ ...conditions, tryPropose })
     this.#wake()
   }
 
-  /** Those for whom nobody waits any more are given up; the others go to the leader, if any. */
+  /**
+   * Drops the queued proposals that have expired or were cancelled, and passes the others to the
+   * leader if there is one.
+   */
   #proposeQueued(): void {
     if (this.#queuedProposals.length === 0) return
     const now = this.#deps.clock.now()
@@ -295,12 +344,16 @@ export class Node {
     this.#reads.startRound()
   }
 
-  /** What a majority has on disk does not wait for the next batch, which is on its way there. */
+  /**
+   * Applies the entries that a quorum has persisted, without waiting for the batch that is
+   * currently being saved.
+   */
   #applyDuringSave(): void {
     const { raft, wal } = this.#deps
     const { committedEntries, hardState } = raft.takeCommitted()
     if (committedEntries.length === 0) return
-    // Before a checkpoint with these entries. If it fails, so does the save that is under way.
+    // The commit index must reach the WAL before a checkpoint contains these entries. If this save
+    // fails, the one in progress fails too and reports the error.
     wal.save(hardState, [], false).catch(() => {})
     this.#apply(committedEntries)
   }
@@ -309,7 +362,10 @@ export class Node {
     for (const { index, context } of states) this.#reads.onReadIndex(index, context)
   }
 
-  /** The state jumps to the snapshot; what a leader committed since comes after it. */
+  /**
+   * Replaces the state with the snapshot, and then applies the entries that were committed after
+   * it.
+   */
   async #applySnapshot(snapshot: Snapshot, entries: readonly Entry[]): Promise<void> {
     this.#deps.log.applySnapshot(snapshot)
     await this.#deps.applySnapshot(snapshot)
@@ -319,7 +375,10 @@ export class Node {
     this.#reads.onApplied(this.applied)
   }
 
-  /** Undefined when there is nothing to save, so that reads alone never wait for a turn. */
+  /**
+   * Saves the hard state and entries. Returns undefined if there is nothing to save, so that a
+   * `Ready` with only reads never has to await.
+   */
   #save({ hardState, entries, mustSync }: SaveRequest): Promise<void> | undefined {
     if (hardState === undefined && entries.length === 0) return undefined
     return this.#retryWhileDiskFull(async () => {
@@ -328,13 +387,19 @@ export class Node {
     })
   }
 
-  /** What was committed before may have been saved without a sync. */
+  /**
+   * Returns a save request that syncs the commit index, because an earlier save may have written it
+   * without a sync.
+   */
   #withSyncedCommit({ hardState, entries }: Ready): SaveRequest {
     const state = hardState ?? this.#deps.log.initialState().hardState
     return { hardState: state, entries, mustSync: true }
   }
 
-  /** A full disk loses nothing and may get room again; any other failure ends the member. */
+  /**
+   * Retries `save` while the disk is full, because that loses no data and space may be freed. Any
+   * other error fails the member.
+   */
   async #retryWhileDiskFull(save: () => Promise<void>): Promise<void> {
     const { clock, logger } = this.#deps
     for (;;) {
@@ -374,17 +439,20 @@ export class Node {
     this.leader = leader
     if (leader !== 0n) this.leadersSeen++
     this.#deps.onLeader(leader, this.isLeader)
-    // What the last leader was asked may have died with it.
+    // A ReadIndex request that was sent to the previous leader may have been lost with it.
     if (leader !== 0n) this.#reads.resend()
   }
 }
 
 type SaveRequest = Pick<Ready, 'hardState' | 'entries' | 'mustSync'>
 
-/** Index of the last change of the membership; 0 without one. */
+/** Returns the index of the last membership change in `entries`, or 0 if there is none. */
 const lastConfChangeIndex = (entries: readonly Entry[]): number =>
   entries.findLast(({ Type }) => Type === EntryType.EntryConfChange)?.Index ?? 0
 
-/** Without proposals that were passed on: their callers know by now that there is no answer. */
+/**
+ * Drops forwarded proposals from `messages`. This is used after a long stall, when their callers
+ * have already timed out.
+ */
 const withoutProposals = (messages: readonly Message[]): readonly Message[] =>
   messages.filter(({ type }) => type !== MessageType.MsgProp)

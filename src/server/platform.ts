@@ -1,4 +1,5 @@
-// platform.ts: the world that a member acts on, and the real one.
+// `Platform` bundles the effects that a member depends on (files, clock, randomness and log), so
+// that tests can replace them.
 import { type Clock, systemClock } from '../platform/clock.js'
 import { type Files, systemFiles } from '../platform/files.js'
 import {
@@ -17,7 +18,9 @@ export interface Platform {
   log: Log
 }
 
-/** This machine. Log lines at or above `level` go to `write`. */
+/**
+ * Returns the platform of the real machine. Log lines at or above `level` are passed to `write`.
+ */
 export function systemPlatform(
   level: LogLevel,
   write: (line: string) => void,

@@ -1,4 +1,5 @@
-// proposer.ts: puts a request into the log and waits for what its application gives.
+// `Proposer` appends a request to the Raft log and waits for the outcome of applying it. This
+// module also generates request IDs and encodes log entries.
 
 import type { Clock } from '../platform/clock.js'
 import { fieldSize, writeField } from '../protocol/etcd/field-writer.js'
@@ -12,7 +13,7 @@ import type { Outcome } from './apply.js'
 import type { Node, ProposalConditions } from './node.js'
 import type { RequestWait } from './wait.js'
 
-/** Field numbers of InternalRaftRequest (proto/raft_internal.proto). */
+/** The field numbers of the protobuf message `InternalRaftRequest`. */
 export const requestField = {
   put: 4,
   deleteRange: 5,
@@ -45,15 +46,20 @@ export const requestField = {
 
 export type RequestField = (typeof requestField)[keyof typeof requestField]
 
-/** Who proposes, and for whom. */
+/** The options of a proposal, which say on whose behalf it is made. */
 export interface ProposeOptions extends Pick<ProposalConditions, 'caller' | 'asLeader'> {
-  /** What they may do is looked at when the entry is applied. */
+  /** The authenticated user. Permissions are checked when the entry is applied. */
   identity?: Identity | undefined
-  /** The message, for a proposer that has read it: it is not read a second time then. */
+  /**
+   * The decoded request, if the caller has it. The applier then does not decode it a second time.
+   */
   request?: Partial<InternalRaftRequest> | undefined
 }
 
-/** Proposals that may wait at a time, as in etcd: more would only wait longer. */
+/**
+ * The maximum number of pending proposals, as in etcd. Accepting more would only make them wait
+ * longer.
+ */
 const pendingProposalsMax = 5_000
 
 interface ProposerDeps {
@@ -75,9 +81,9 @@ export class Proposer {
   }
 
   /**
-   * `message`: the encoded request that belongs to `field`.
+   * Proposes a request and resolves with its outcome. `message` is the encoded request for `field`.
    * @throws EtcdError requestTooLarge, tooManyRequests, timeout, stopped, diskFull, notLeader, and
-   *   whatever the application of the entry refuses
+   * any error from applying the entry
    */
   propose(
     field: RequestField,
@@ -92,18 +98,22 @@ export class Proposer {
     )
   }
 
-  /** A request of the v2 API, as members up to 3.5 speak about themselves. @throws as propose() */
+  /**
+   * Proposes a PUT request of the v2 API, which members up to 3.5 use to publish their attributes
+   * and the cluster version.
+   * @throws as `propose` does
+   */
   proposeV2(path: string, value: string): Promise<Outcome> {
     const id = this.#deps.ids.next()
     return this.#proposeData(id, encodeV2Request(id, path, value))
   }
 
-  /** Requests that wait for their outcome. */
+  /** The number of requests that are waiting for their outcome. */
   get pendingCount(): number {
     return this.#deps.wait.size
   }
 
-  /** Requests that got no outcome in time. */
+  /** The number of requests that timed out. */
   get failedCount(): number {
     return this.#deps.wait.timedOutCount
   }
@@ -117,7 +127,8 @@ export class Proposer {
     if (data.length > this.#requestBytesMax) throw new EtcdError('requestTooLarge')
     if (wait.size >= pendingProposalsMax) throw new EtcdError('tooManyRequests')
     const deadlineMs = this.#deadline()
-    // Who it is done for stands in the log alone.
+    // The identity is stored only in the encoded entry, so an entry that has one must be decoded
+    // again.
     const canReuseRequest = request !== undefined && identity === undefined
     const proposal = canReuseRequest ? { data, request: request as InternalRaftRequest } : undefined
     const outcome = wait.register(id, deadlineMs, proposal)
@@ -129,7 +140,10 @@ export class Proposer {
     return outcome
   }
 
-  /** Proposes a membership change; its id is set here. @throws as propose() */
+  /**
+   * Proposes a membership change and assigns its request ID.
+   * @throws as `propose` does
+   */
   proposeConfChange(
     change: Omit<ConfChange, 'id'>,
     conditions: Pick<ProposalConditions, 'caller'> = {},
@@ -156,19 +170,19 @@ const low40Mask = 0xff_ffff_ffffn
 const positiveInt64Mask = 0x7fff_ffff_ffff_ffffn
 
 /**
- * Ids for proposals and for leases that the server names. Unique across members and restarts
- * without coordination, as etcd makes them:
+ * Generates IDs for proposals and for leases whose ID the server chooses. As in etcd, they are
+ * unique across members and restarts without coordination:
  *
- *     | low 16 bits of the member id | 40 bits of start time in ms | 8 bits counter |
+ *     | low 16 bits of the member ID | 40 bits of start time in ms | 8-bit counter |
  *
- * The counter carries into the time, so a member may use far more than 256 ids a millisecond as
- * long as it does not outrun the clock across a restart.
+ * The counter overflows into the time field, so a member may use far more than 256 IDs per
+ * millisecond, as long as it does not outrun the clock across a restart.
  */
 export class RequestIds {
   readonly #prefix: bigint
   #suffix: bigint
 
-  /** `startMs`: milliseconds since 1970 at which this member started. */
+  /** `startMs` is the time at which this member started, in milliseconds since the Unix epoch. */
   constructor(memberId: bigint, startMs: number) {
     this.#prefix = (memberId & low16Mask) << 48n
     this.#suffix = (BigInt(startMs) & low40Mask) << 8n
@@ -179,7 +193,7 @@ export class RequestIds {
     return this.#prefix | this.#suffix
   }
 
-  /** A lease id: positive, so that it prints without a sign, and never 0. */
+  /** Returns a lease ID. It is positive, so that it prints without a sign, and never 0. */
   nextLease(): bigint {
     return this.next() & positiveInt64Mask
   }
@@ -188,8 +202,9 @@ export class RequestIds {
 const headerTag = 100 * 8 + 2
 
 /**
- * A request as the log has it: the client's message as it came, not encoded twice, under the number
- * of its kind; and behind it a header that says who waits and for whom it is done.
+ * Encodes a request as a log entry. The client's message is copied unchanged into the field for its
+ * type, so that it is not encoded twice. It is followed by a header with the request ID and the
+ * user:
  *
  *     InternalRaftRequest{<field> message, 100 RequestHeader{1 ID, 2 username, 3 auth_revision}}
  */
@@ -217,10 +232,13 @@ function encodeHeader(id: bigint, identity: Identity): Uint8Array {
   }).finish()
 }
 
-/** Tag and varint of 64 bits. */
+/** The size of one tag byte plus a 64-bit varint. */
 const idHeaderSizeMax = 11
 
-/** By hand, because nearly every write has it; returns the offset behind it. */
+/**
+ * Writes a header that contains only the ID, and returns the offset after it. It is encoded by hand
+ * because nearly every write has such a header.
+ */
 function writeIdHeader(target: Buffer, start: number, id: bigint): number {
   const lengthOffset = writeVarint(target, start, headerTag)
   target[lengthOffset + 1] = 0x08

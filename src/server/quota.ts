@@ -1,6 +1,6 @@
-// quota.ts: how large the database is, and whether a request still fits. The size is that of the
-// file a checkpoint would make; like a real one it only grows, and gives freed pages back when it
-// is defragmented.
+// This module tracks the size of the database and checks whether a request still fits within the
+// quota. The size is an estimate of the file that a checkpoint would write. Like a real bbolt file,
+// it only grows until a defragmentation releases the freed pages.
 
 import { totalmem } from 'node:os'
 import { getHeapStatistics } from 'node:v8'
@@ -17,16 +17,19 @@ import { defaultQuotaBytes, type ServerConfig } from './config.js'
 import { type Proposer, requestField } from './proposer.js'
 
 const pageBytes = 4096
-/** Two metas, the root and a first leaf: what an empty database takes, and one page to spare. */
+/**
+ * The pages of an empty database (two meta pages, the root and a first leaf), plus one spare page.
+ */
 const emptyPages = 5
-/** Part of a page that keys and values fill when etcd writes it. */
+/** The fraction of a page that keys and values fill when etcd writes it. */
 const pageFillRatio = 0.9
 
+/** Estimates the allocated size and the in-use size of the database. */
 export class DatabaseSize {
   #allocatedBytes = emptyPages * pageBytes
   readonly #itemBytes: () => number
 
-  /** `itemBytes`: what keys and values of all buckets take now. */
+  /** `itemBytes` returns the current total size of the keys and values in all buckets. */
   constructor(itemBytes: () => number) {
     this.#itemBytes = itemBytes
   }
@@ -49,7 +52,7 @@ class Quota {
   readonly #limitBytes: number
   readonly #size: DatabaseSize
 
-  /** `limitBytes` below 0: no limit. */
+  /** A negative `limitBytes` disables the limit. */
   constructor(limitBytes: number, size: DatabaseSize) {
     this.#limitBytes = limitBytes
     this.#size = size
@@ -62,7 +65,10 @@ class Quota {
   }
 }
 
-/** Undefined: there is room. @throws EtcdError noSpace or memoryFull, once the alarm is raised */
+/**
+ * Checks whether a request of this cost fits. Returns undefined if it does. Otherwise it returns a
+ * promise that rejects with EtcdError noSpace or memoryFull once the alarm is raised.
+ */
 export type QuotaCheck = (costBytes: number) => Promise<void> | undefined
 
 interface QuotaDeps {
@@ -75,16 +81,17 @@ interface QuotaDeps {
 }
 
 /**
- * A request without room raises the alarm for this member, then is refused. Each member asks again
- * about what it has applied, as others may have a larger quota or more memory: that is kept, but
- * the member with the least room raises the alarm for all.
+ * Creates the quota check. A request that does not fit raises the NOSPACE alarm for this member and
+ * is then rejected. Each member also runs the check after applying entries, because other members
+ * may have a larger quota or more memory. Those entries stay applied, but the member with the least
+ * capacity raises the alarm for the whole cluster.
  */
 export function newQuotaCheck(config: ServerConfig, deps: QuotaDeps): QuotaCheck {
   const quota = new Quota(config.quotaBackendBytes || defaultQuotaBytes, deps.size)
   const { memory, alarms, memberId } = deps
   const isAlarmRaised = () =>
     alarms.list(AlarmType.NOSPACE).some(({ memberId: id }) => id === memberId)
-  /** Shared by those who find no room together. */
+  /** The alarm proposal in flight, which all concurrent requests that do not fit share. */
   let pendingAlarm: Promise<void> | undefined
   return (costBytes) => {
     const hasMemory = costBytes === 0 || !(memory.isFull || isMemoryFull(deps))
@@ -101,7 +108,9 @@ export function newQuotaCheck(config: ServerConfig, deps: QuotaDeps): QuotaCheck
   }
 }
 
-/** Whether the alarm NOSPACE is about memory, and not about the database. */
+/**
+ * Returns whether an active NOSPACE alarm is due to memory rather than to the size of the database.
+ */
 export const isMemoryFull = ({ alarms, memory }: Pick<QuotaDeps, 'alarms' | 'memory'>): boolean =>
   alarms.isActive(AlarmType.NOSPACE) && memory.isNearlyFull
 
@@ -122,27 +131,30 @@ function logMemoryFull({ log, memory }: QuotaDeps): void {
   })
 }
 
-// Whether the keys still fit into memory. They all live there, most of them in V8's
-// heap, whose limit is fixed when a process starts; whoever reaches it is dead at once, and again
-// at each start. So writes are refused while there is room to start again, and to delete every key:
+// The rest of this module checks whether the keys still fit in memory. All of them are held there,
+// mostly on the V8 heap, whose limit is fixed when the process starts. A process that reaches the
+// limit crashes immediately, and again on every restart. Writes are therefore rejected while there
+// is still enough memory to restart and to delete every key:
 //
 //     0 ........ keys and records ........|.. a deletion of each ..|.. reserve ..| limit
 //
-// What the store takes is counted, not measured: a measurement would include garbage. The figures
-// of V8 are for 64 bits, as store-memory in the tests of the room mvcc measures them.
+// The memory of the store is calculated rather than measured, because a measurement would include
+// garbage. The object sizes are those of 64-bit V8, as measured by the store-memory test of the
+// MVCC store.
 
 interface MemoryLimits {
-  /** V8's limit: for objects and the names of keys. */
+  /** The limit of the V8 heap, which holds objects and key names. */
   readonly heapBytes: number
-  /** What the process may have, its container's limit included. */
+  /** The memory that is available to the process, taking its container's limit into account. */
   readonly totalBytes: number
 }
 
-/** V8 counts it among the heap, but nothing stays there. */
+/** V8 includes the young generation in its heap limit, but no long-lived object stays there. */
 const youngGenerationBytes = 48 * 1024 * 1024
 
 function memoryLimits(): MemoryLimits {
-  // Node gives 0, or a number beyond all memory, where no container limits it.
+  // Without a container limit, Node.js returns 0 or a number that is larger than the physical
+  // memory.
   const constrainedBytes = process.constrainedMemory?.() || Number.POSITIVE_INFINITY
   return {
     heapBytes: getHeapStatistics().heap_size_limit - youngGenerationBytes,
@@ -150,12 +162,13 @@ function memoryLimits(): MemoryLimits {
   }
 }
 
-/** The server without any key: code, connections, requests under way. */
+/** The memory that the server uses without any keys: code, connections and in-flight requests. */
 const baseHeapBytes = 24 * 1024 * 1024
 const baseTotalBytes = 96 * 1024 * 1024
-/** Part of a limit that may be used: V8 needs some to collect garbage in good time. */
+/** The fraction of a limit that may be used. V8 needs the rest to collect garbage efficiently. */
 const usableFraction = 0.85
 
+/** Compares the calculated memory of the store with the limits of the process. */
 export class MemoryBudget {
   readonly #memory: () => StoreMemory
   readonly limits: MemoryLimits
@@ -169,12 +182,17 @@ export class MemoryBudget {
     return this.#exceeds(usableFraction)
   }
 
-  /** It was full, or nearly: the reason of an alarm that is still raised. */
+  /**
+   * Whether memory is full or nearly full, in which case it is taken to be the cause of an active
+   * alarm.
+   */
   get isNearlyFull(): boolean {
     return this.#exceeds(usableFraction * 0.9)
   }
 
-  /** Whether the keys, and the deletion of each, take more than this part of a limit. */
+  /**
+   * Returns whether the keys, plus a deletion of each, need more than `fraction` of either limit.
+   */
   #exceeds(fraction: number): boolean {
     const { heapBytes, bufferBytes, deletionHeapBytes, deletionBufferBytes } = this.#memory()
     const heap = baseHeapBytes + heapBytes + deletionHeapBytes

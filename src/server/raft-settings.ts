@@ -1,5 +1,5 @@
-// raft-settings.ts: how the raft core of a member is set up, and how much of its log stays in
-// memory. Followers further behind get a snapshot of the state instead.
+// This module configures the Raft core of a member and limits how much of the Raft log stays in
+// memory. A follower that is further behind receives a snapshot of the state instead.
 
 import type { ServerConfig } from './config.js'
 import type { Membership } from './membership/membership.js'
@@ -8,10 +8,16 @@ import { RawNode } from './raft/raw-node.js'
 import type { MemoryStorage } from './raft/storage.js'
 import type { RecoveredMember } from './recovery/recover.js'
 
-/** Appends in flight to one follower, and the entries in one of them: etcd's figures. */
+/**
+ * The maximum number of in-flight appends per follower, and the maximum size of one append. Both
+ * are etcd's values.
+ */
 const inflightMax = 512
 const messageBytesMax = 1024 * 1024
-/** etcd has none: a follower that stands still could hold 512 MiB of the leader's log. */
+/**
+ * The limit on in-flight bytes per follower. etcd has none, so a stalled follower could retain 512
+ * MiB of the leader's log.
+ */
 const inflightBytesMax = 64 * messageBytesMax
 
 export function newRaft(
@@ -34,13 +40,16 @@ export function newRaft(
   })
 }
 
-/** What a lone member keeps: a second member may come, and gets a snapshot anyway. */
+/**
+ * How much of the log a single member retains. A second member may join, but it receives a snapshot
+ * anyway.
+ */
 const singleMemberRetention = { entries: 100, bytes: 1024 * 1024 }
 
 /**
- * Forgets entries once twice as many are there as are kept, or twice their bytes, so that it is
- * rarely worth a look. `index`: of the last entry that raft knows to be applied; behind it nothing
- * may go, however large.
+ * Discards old entries once the log holds twice the number of entries or twice the bytes that it
+ * should retain, so that most calls do nothing. `index` is the last entry that Raft knows to be
+ * applied. No entry after it is discarded, however large the log is.
  */
 export function trimLog(
   log: MemoryStorage,
@@ -48,7 +57,8 @@ export function trimLog(
   membership: Membership,
   catchUpEntries: number,
 ): void {
-  // By size as well: etcd limits the number of entries alone, and 5,000 of the largest are 7.5 GB.
+  // Limit the size as well. etcd limits only the number of entries, and 5,000 entries of maximum
+  // size take 7.5 GB.
   const clusterRetention = { entries: catchUpEntries, bytes: inflightBytesMax }
   const { entries, bytes } = membership.size > 1 ? clusterRetention : singleMemberRetention
   const retainedEntries = Math.min(entries, catchUpEntries)

@@ -1,19 +1,21 @@
-// read-rounds.ts: reads that must see every write acknowledged before them. Each asks raft for an
-// index that is safe to read at, and waits until this member has applied up to there.
+// `ReadRounds` implements linearizable reads, which must see every write acknowledged before them.
+// A round requests a read index from Raft (ReadIndex) and waits until this member has applied that
+// index. Reads are grouped in batches, each in one of three stages:
 //
-//     next     come while a question is under way; they share the next one
-//     asked    share the question that is under way; it is repeated when its answer may be lost
-//     known    have their index, and wait until it is applied
+//     next             arrived while a request was in flight; they share the next request
+//     in flight        share the current request, which is resent if its response may be lost
+//     awaiting apply   have their read index, and wait until it is applied
 //
-// Nobody waits for longer than a request may take. A question outlives its leader: the next one is
-// asked. That is no danger, as whatever answer comes was found after the reads had begun.
+// No read waits longer than the request timeout. If the leader changes, the request is resent to
+// the new leader. That is safe, because any index that comes back was determined after the reads
+// began.
 
 import type { Clock } from '../platform/clock.js'
 import type { Log } from '../platform/log.js'
 import { formatMilliseconds } from '../protocol/etcd/duration.js'
 import { EtcdError } from '../protocol/etcd/rpc-errors.js'
 
-/** A question may be repeated when its answer got lost: so often at the most. */
+/** How long to wait before a ReadIndex request is resent, in case its response was lost. */
 const retryIntervalMs = 500
 
 interface ReadRoundsDeps {
@@ -21,11 +23,11 @@ interface ReadRoundsDeps {
   log: Log
   /** How long a read may wait. */
   requestTimeoutMs: number
-  /** Passes a question on to raft; its answer brings the context back. */
+  /** Passes a ReadIndex request to Raft. The response carries the same `context`. */
   sendReadIndex(context: Buffer): void
 }
 
-/** Reads that get their answer together share a promise, too. */
+/** A group of reads that share one ReadIndex request and one promise. */
 interface Batch {
   readonly startedMs: number
   readonly promise: Promise<void>
@@ -48,12 +50,17 @@ export class ReadRounds {
     this.#appliedIndex = appliedIndex
   }
 
-  /** Questions that took too long, and that were given up for another reason. */
+  /**
+   * The numbers of rounds that timed out (`slow`) and that failed for another reason (`failed`).
+   */
   get stats(): { slow: number; failed: number } {
     return { slow: this.#slowCount, failed: this.#failedCount }
   }
 
-  /** @throws EtcdError timeout, and what fail() is given */
+  /**
+   * Adds a read to the next batch, and resolves when it is safe to read.
+   * @throws EtcdError timeout, or the error that is passed to `fail`
+   */
   join(): Promise<void> {
     this.#nextBatch ??= newBatch(this.#deps.clock.now())
     const { promise } = this.#nextBatch
@@ -61,7 +68,10 @@ export class ReadRounds {
     return promise
   }
 
-  /** Asks for those who wait for it, unless a question is under way. */
+  /**
+   * Sends a request for the next batch, unless that batch is empty or a request is already in
+   * flight.
+   */
   startRound(): void {
     if (this.#inFlight !== undefined || this.#nextBatch === undefined) return
     const batch = this.#nextBatch
@@ -70,7 +80,7 @@ export class ReadRounds {
     this.resend()
   }
 
-  /** Repeats the question under way, if any. */
+  /** Resends the request that is in flight, if there is one. */
   resend(): void {
     if (this.#inFlight === undefined) return
     this.#inFlight.sentAtMs = this.#deps.clock.now()
@@ -79,7 +89,10 @@ export class ReadRounds {
     this.#deps.sendReadIndex(context)
   }
 
-  /** An answer of raft. A late one, to a question that was repeated or given up, is for nobody. */
+  /**
+   * Handles a ReadIndex response from Raft. A late response to a request that was already completed
+   * or abandoned is ignored.
+   */
   onReadIndex(index: number, context: Buffer): void {
     const inFlight = this.#inFlight
     if (inFlight === undefined || context.readBigUInt64BE() !== inFlight.context) return
@@ -88,7 +101,10 @@ export class ReadRounds {
     this.onApplied(this.#appliedIndex)
   }
 
-  /** Everything up to `index` is applied. */
+  /**
+   * Records that all entries up to `index` are applied, and resolves the batches that were waiting
+   * for them.
+   */
   onApplied(index: number): void {
     this.#appliedIndex = index
     let first = this.#awaitingApply[0]
@@ -99,7 +115,10 @@ export class ReadRounds {
     }
   }
 
-  /** To be called now and then: gives up what took too long, repeats what may be lost. */
+  /**
+   * Rejects batches that have timed out, and resends a request that may have been lost. The owner
+   * must call this periodically.
+   */
   tick(): void {
     const now = this.#deps.clock.now()
     const isExpired = ({ startedMs }: Batch) => now - startedMs >= this.#deps.requestTimeoutMs
@@ -130,7 +149,7 @@ export class ReadRounds {
     }
   }
 
-  /** Ends all waiting. */
+  /** Rejects all pending reads with `error`. */
   fail(error: EtcdError): void {
     const batches = [
       this.#nextBatch,

@@ -1,4 +1,5 @@
-// request-cost.ts: what a request adds to the database at most, by etcd's rough figures.
+// This module estimates the maximum number of bytes that a request adds to the database, for the
+// quota check. It uses etcd's approximations.
 import type { InternalRaftRequest } from '../protocol/etcd/gen/raft_internal.js'
 import type {
   LeaseGrantRequest,
@@ -10,7 +11,7 @@ import type {
 const putOverheadBytes = 256
 const leaseOverheadBytes = 64
 
-/** Of an entry of the log. */
+/** Returns the cost, in bytes, of the request in a log entry. */
 export function requestCost({ put, txn, lease_grant }: InternalRaftRequest): number {
   if (put) return putCost(put)
   if (txn) return txnCost(txn)
@@ -21,7 +22,7 @@ export function putCost(request: Pick<PutRequest, 'key' | 'value'>): number {
   return putOverheadBytes + request.key.length + request.value.length
 }
 
-/** The dearer branch; only puts cost anything. */
+/** Returns the cost of the more expensive branch. Only puts have a cost. */
 export function txnCost(request: TxnRequest): number {
   return Math.max(operationsCost(request.success), operationsCost(request.failure))
 }

@@ -1,6 +1,6 @@
-// server.ts: one member, put together. Every part is made here and given what it needs; parts are
-// opened from the disk upward and closed from the network downward, and what was opened is closed
-// again when a later step fails.
+// `startServer` composes one member. It creates every component and passes it its dependencies.
+// Components are opened from the disk up to the network and closed in reverse order. If a step
+// fails, everything that is already open is closed.
 import { clusterVersion, etcdVersion } from '../protocol/etcd/version.js'
 import type { Handler, OpenCounts } from '../protocol/grpc/server/server.js'
 import { openDataDir } from '../storage/data-dir.js'
@@ -36,31 +36,34 @@ import type { ServiceDeps } from './rpc/service-deps.js'
 import { clientTls, type PortTls, peerTls } from './tls/port.js'
 
 export interface Server {
-  /** Where clients reach it: the URLs listened on, each with the port that was taken. */
+  /** The client URLs that the server listens on, each with its actual port. */
   readonly endpoints: readonly string[]
   readonly memberId: bigint
   readonly clusterId: bigint
-  /** Resolves with the reason if the member cannot go on; close() it then. */
+  /** Resolves with the error if the member fails. The owner must then call `close`. */
   readonly failed: Promise<Error>
-  /** What its services work with, for a program that embeds the server. */
+  /** The dependencies of the RPC services, for a program that embeds the server. */
   readonly service: ServiceDeps
-  /** By full path, as clients call them. */
+  /** The RPC handlers, by the full method path that clients call. */
   readonly methods: ReadonlyMap<string, Handler>
-  /** How it reaches the other members; undefined for one that stays alone. */
+  /** The transport to the other members. Undefined for a member without a peer network. */
   readonly peers: PeerTransport | undefined
-  /** What clients have open at the ports for gRPC. */
+  /** The counts of what clients currently have open on the gRPC ports. */
   readonly open: OpenCounts
-  /** Breaks every client's connection; the server goes on. */
+  /** Closes every client connection abruptly. The server keeps running. */
   dropConnections(): void
-  /** Stops serving, writes a checkpoint, and gives the directory free. */
+  /** Stops serving, writes a checkpoint, and releases the data directory. */
   close(): Promise<void>
-  /** Stops as if its process had been killed: nobody is told, and no checkpoint is written. */
+  /**
+   * Stops as if the process had been killed: neither peers nor clients are notified, and no
+   * checkpoint is written.
+   */
   kill(): Promise<void>
 }
 
 /**
- * Starts one member; it serves when this resolves.
- * @throws ConfigError, DataDirError, CorruptionError, and what listening throws
+ * Starts one member, and resolves when it is serving clients.
+ * @throws ConfigError, DataDirError, CorruptionError, or the error of a listener
  */
 export async function startServer(
   config: ServerConfig,
@@ -133,7 +136,11 @@ export async function startServer(
   }
 }
 
-/** @throws why the member cannot go on, and the reason of the signal */
+/**
+ * Waits until the member is ready.
+ * @throws the member's error if it fails first, or an error whose cause is the reason of the
+ * aborted `signal`
+ */
 async function waitUntilReady({ ready, failed }: Member, signal?: AbortSignal): Promise<void> {
   const aborted = new Promise<Error>((resolve) => {
     const onAbort = () => resolve(new Error('the start was given up', { cause: signal?.reason }))
@@ -157,8 +164,8 @@ async function recoverOrBootstrap(
   const newState = (clusterId: bigint) => emptyState(config, clusterId, { ...platform, tokens })
   if (config.dataDir === undefined) return bootstrapInMemory(config, newState)
   const { walDir = `${config.dataDir}/member/wal` } = config
-  // Once there is a log, it says who the members are. A new member is checked before anything is
-  // written.
+  // Validate the initial cluster of a new member before anything is written. Once a WAL exists, the
+  // membership comes from there.
   if (!(await files.exists(walDir))) initialClusterMembers(config)
   const dataDir = track(await openDataDir(config.dataDir, { files, log, walDir }))
   const join = (joinConfig: ServerConfig) => joinCluster(joinConfig, peerPortTls?.dial)
@@ -167,7 +174,11 @@ async function recoverOrBootstrap(
   return recovered
 }
 
-/** Members with other limits would disagree on whether a learner was added. @throws ConfigError */
+/**
+ * Checks `--max-learners`, because members with different limits would disagree on whether a
+ * learner was added.
+ * @throws ConfigError
+ */
 function checkLearners({ state, remotes }: RecoveredMember): void {
   const { learnerCount, learnersMax } = state.membership
   const remoteLearnerCount = remotes.filter(({ isLearner }) => isLearner).length
@@ -176,7 +187,11 @@ function checkLearners({ state, remotes }: RecoveredMember): void {
   throw new ConfigError(`${problem}: --max-learners is ${learnersMax}`)
 }
 
-/** Members of a newer version may have written what this one misreads. @throws ConfigError */
+/**
+ * Rejects a cluster version that is newer than this server, because newer members may have written
+ * data that it would misread.
+ * @throws ConfigError
+ */
 function checkVersion({ state }: RecoveredMember): void {
   const { agreedVersion } = state.membership
   if (agreedVersion === undefined || compareVersions(agreedVersion, clusterVersion) <= 0) return
@@ -186,7 +201,10 @@ function checkVersion({ state }: RecoveredMember): void {
   )
 }
 
-/** Where clients are told to come: what was configured, unless it could not know the port. */
+/**
+ * Returns the client URLs to advertise: the configured ones, or the actual endpoints if a
+ * configured URL has port 0.
+ */
 function advertisedClientUrls(
   config: ServerConfig,
   endpoints: readonly string[],
@@ -195,7 +213,10 @@ function advertisedClientUrls(
   return hasPortZero ? endpoints : config.advertiseClientUrls
 }
 
-/** A member without a directory cannot take a snapshot, so it stays alone. */
+/**
+ * Creates the peer network. A member without a data directory cannot receive a snapshot, so it has
+ * no peer network.
+ */
 function newPeerNetwork(
   config: ServerConfig,
   { memberId, clusterId }: RecoveredMember,
@@ -212,7 +233,8 @@ function newPeerNetwork(
   registerPeerMetrics(metrics, traffic, memberId)
   return {
     peerRequestOptions: { ...tls, clusterId },
-    // Whatever cluster it is in now: who was lost may have been given other flags.
+    // Do not send the cluster ID, because a member that lost its data may have been restarted with
+    // different flags.
     fetchMembers: ({ peerUrls }) => fetchPeerMembers(peerUrls, tls),
     newTransport: (handlers) =>
       new HttpTransport({

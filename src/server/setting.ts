@@ -1,70 +1,83 @@
-// setting.ts: one setting of a server, and the kinds of values that settings have. A kind says how
-// a text is read (commands/server/setting-values.ts) and how the log writes the value.
+// This module defines the type of a server setting and the kinds of values that settings have. The
+// kind determines how the text of a flag is parsed and how the value is written to the log.
 import type { LogLevel } from '../platform/log.js'
 
-/** The value of each kind of setting. */
+/** The value type of each kind of setting. */
 export interface SettingValues {
   text: string
-  /** Undefined: there is none. */
+  /** A path, or undefined if there is none. */
   directory: string | undefined
   file: string | undefined
   urls: readonly string[]
   names: readonly string[]
-  /** As a list, or as text with commas. */
+  /** A list of names, or one comma-separated string. */
   commonNames: string | readonly string[]
-  /** What a browser or another client names as the other end; an empty one is one of them. */
+  /**
+   * The origins or host names that a browser or another HTTP client may send. An empty string is a
+   * valid element.
+   */
   origins: readonly string[]
-  /** At least zero. */
+  /** A non-negative integer. */
   int: number
   signed: number
-  /** Milliseconds, written as such, and as Go writes spans of time. */
+  /**
+   * Milliseconds. An `ms` setting is written as a plain number, and a `duration` setting as a Go
+   * duration such as `5s`.
+   */
   ms: number
   duration: number
   toggle: boolean
   version: string
-  /** Milliseconds or revisions, as the mode of compactions says. */
+  /** Milliseconds or a number of revisions, depending on the auto-compaction mode. */
   retention: number
   token: TokenConfig
   json: string
   level: LogLevel
 }
 
-/** What clients show after they logged in. */
+/** The kind of token that clients present after they have logged in. */
 export type TokenConfig =
   | { kind: 'simple' }
   | {
       kind: 'jwt'
-      /** RS256, ES384, HS512, EdDSA, ... */
+      /** The JWT algorithm, such as RS256, ES384, HS512 or EdDSA. */
       signMethod: string
       ttlMs: number
       privateKeyFile?: string
       publicKeyFile?: string
     }
 
-/** How a setting is called and what it is for, whether or not it sets anything here. */
+/** The names and the help text of a setting, whether or not it has any effect on this server. */
 export interface SettingDescription {
   readonly flag: string
+  /** The help text. */
   readonly about: string
-  /** Flags that it was before. Help does not show them. */
+  /** Former names of the flag. They are accepted, but not shown in the help. */
   readonly former?: readonly string[]
-  /** Where else a configuration file may have it: at the top under its name is always possible. */
+  /**
+   * Additional keys for the setting in a configuration file. The flag name always works as a
+   * top-level key.
+   */
   readonly keys?: readonly string[]
-  /** Etcd has it in configuration files alone. */
+  /** True if etcd accepts the setting only in configuration files. */
   readonly isKeyOnly?: boolean
 }
 
 interface SettingOptions extends Partial<SettingDescription> {
-  /** Etcd had it as an experimental flag first. */
+  /** True if etcd introduced the flag with the `experimental-` prefix. */
   readonly wasExperimental?: boolean
-  /** The texts that a choice allows. */
+  /** The allowed values of a `choice` setting. */
   readonly options?: readonly string[]
-  /** An empty text stands for the default. */
+  /** If true, an empty string selects the default. */
   readonly isEmptyDefault?: boolean
-  /** So does zero, because nothing would work with it. */
+  /** If true, zero selects the default, because zero itself is not a usable value. */
   readonly isZeroDefault?: boolean
-  /** The name among `--feature-gates` that sets it, too. */
+  /** The name of the gate in `--feature-gates` that also sets this setting. */
   readonly gate?: string
-  /** In the first line of the log, under the name of the flag or another one. */
+  /**
+   * Includes the setting in the first log line, under its flag name (`true`) or under the given
+   * name.
+   */
   readonly log?: true | string
 }
 
@@ -72,34 +85,38 @@ export interface Setting<T = unknown> extends SettingDescription, SettingOptions
   readonly flag: string
   readonly about: string
   readonly kind: keyof SettingValues | 'choice'
-  /** The default. */
+  /** The default value. */
   readonly value: T
 }
 
 export type Settings = Readonly<Record<string, Setting>>
 
-/** What a table of settings sets. */
+/** The type of the configuration object that a table of settings defines. */
 export type ConfigOf<T extends Settings> = {
   -readonly [K in keyof T]: T[K] extends Setting<infer V> ? V : never
 }
 
-/** Its flag may follow from its name in the table. */
+/** A row of a settings table. If it has no `flag`, the flag name is derived from the row's key. */
 type SettingRow<T> = Omit<Setting<T>, 'flag'> & { readonly flag?: string }
 export type SettingRows = Readonly<Record<string, SettingRow<unknown>>>
 export type WithFlags<T extends SettingRows> = {
   readonly [K in keyof T]: T[K] extends SettingRow<infer V> ? Setting<V> : never
 }
 
-/** `heartbeatIntervalMs` is --heartbeat-interval. */
+/**
+ * Derives the flag name from a setting's key. For example, `heartbeatIntervalMs` becomes
+ * `heartbeat-interval`.
+ */
 const defaultFlagName = (name: string): string =>
   name.replace(/(Ms|Seconds|Years)$/, '').replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)
 
+/** Turns rows into settings by filling in each flag name and any former `experimental-` name. */
 export function withFlags<T extends SettingRows>(rows: T): WithFlags<T> {
   const settings = Object.entries(rows).map(([name, { wasExperimental, ...row }]) => {
     const { flag = defaultFlagName(name) } = row
     return [name, { flag, ...(wasExperimental && { former: [`experimental-${flag}`] }), ...row }]
   })
-  return Object.fromEntries(settings) as WithFlags<T> // the same names, each with its row
+  return Object.fromEntries(settings) as WithFlags<T> // The keys and the value types are unchanged.
 }
 
 type RowFactory<T> = (value: T, about: string, extraOptions?: SettingOptions) => SettingRow<T>
@@ -111,7 +128,7 @@ const kind =
   ): RowFactory<SettingValues[K]> =>
   (value, about, extraOptions) => ({ kind, value, about, ...kindOptions, ...extraOptions })
 
-/** Makes a row of a table of settings, by kind. */
+/** The constructors for the rows of a settings table, one for each kind. */
 export const row: { readonly [K in keyof SettingValues]: RowFactory<SettingValues[K]> } = {
   text: kind('text'),
   directory: kind('directory'),
@@ -132,7 +149,7 @@ export const row: { readonly [K in keyof SettingValues]: RowFactory<SettingValue
   level: kind('level', { isEmptyDefault: true }),
 }
 
-/** A row whose text is one of a few. */
+/** Returns a constructor for rows whose value must be one of `options`. */
 export const choice =
   <T extends string>(options: readonly T[]) =>
   <D extends T | undefined>(
@@ -143,8 +160,10 @@ export const choice =
     return { kind: 'choice', options, value, about, isEmptyDefault: true, ...extraOptions }
   }
 
+/** Returns the configuration in which every setting has its default value. */
 export const defaultsOf = <T extends Settings>(settings: T): ConfigOf<T> =>
-  // Each name has the value of its setting; the compiler cannot follow names through entries.
+  // Each key maps to the default of its setting, but the compiler cannot track keys through
+  // `Object.entries`.
   Object.fromEntries(
     Object.entries(settings).map(([name, { value }]) => [name, value]),
   ) as ConfigOf<T>

@@ -1,9 +1,10 @@
-// settings.ts: every setting that this server has, with etcd's names and defaults. All else follows
-// from this table: the type of the configuration, flags and their variables, keys of configuration
-// files, help, the manual's page and the first line of the log. A flag is called like its setting,
-// where nothing else stands here: heartbeatIntervalMs is --heartbeat-interval.
+// This module lists every setting of the server, with etcd's names and defaults. Everything else is
+// derived from this table: the configuration type, the flags and their environment variables, the
+// keys of configuration files, the help, the manual page and the first log line. Unless a row names
+// its flag, the flag name follows from the key: `heartbeatIntervalMs` is `--heartbeat-interval`.
 //
-// Settings of etcd that set nothing here are in commands/server/inert-settings.ts.
+// Settings of etcd that have no effect on this server are declared separately, as `InertSetting`
+// values.
 import { clusterVersion } from '../protocol/etcd/version.js'
 import {
   type ConfigOf,
@@ -37,39 +38,39 @@ const member = withFlags({
     nonEmptyAndLogged,
   ),
   listenClientHttpUrls: urls([], 'where to serve HTTP apart from gRPC'),
-  /** Empty: no other member can reach this one, so it stays alone. */
+  /** If this is empty, no peer can reach the member, so it stays a single-member cluster. */
   listenPeerUrls: urls([peerUrl], 'where to listen for other members; empty: nowhere', log),
-  /** One tick of raft. */
+  /** This is also the length of one Raft tick. */
   heartbeatIntervalMs: ms(100, 'milliseconds between heartbeats', log),
-  /** At least five heartbeats, at most 50 s. */
+  /** It must be at least five heartbeat intervals and at most 50 seconds. */
   electionTimeoutMs: ms(1000, 'milliseconds without a leader', log),
-  /** What has been applied since does not count. */
+  /** Entries that are applied while a checkpoint is being written do not count. */
   snapshotCount: int(10_000, 'entries that the database file may lack', {
     ...zeroIsDefault,
     ...log,
   }),
-  /** Behind the applied index, in memory. */
+  /** The number of entries before the applied index that stay in memory. */
   snapshotCatchupEntries: int(5_000, 'entries kept for slow followers', {
     ...zeroIsDefault,
     ...log,
     ...experimental,
     keys: ['experimental-snapshot-catch-up-entries'],
   }),
-  /** Negative: no limit. */
+  /** A negative value disables the quota. */
   quotaBackendBytes: signed(0, 'size of the database that raises an alarm; 0: 2 GiB', log),
   bootstrapDefragThresholdMegabytes: signed(
     0,
     'unused MB in the database file from which a start rewrites it; 0: never',
     experimental,
   ),
-  /** Counted as the request stands in the log. */
+  /** The limit applies to the request as it is encoded in the Raft log. */
   maxRequestBytes: int(1.5 * 1024 * 1024, 'largest request', log),
   maxTxnOps: int(128, 'most operations in a transaction'),
   maxConcurrentStreams: int(4_294_967_295, 'most calls on a connection; 0: no limit', {
     ...zeroIsDefault,
     ...log,
   }),
-  /** Pings of a client closer together than this end its connection. */
+  /** A client that pings more often than this is disconnected. */
   grpcKeepaliveMinTimeMs: duration(5_000, 'a client may ping this often'),
   grpcKeepaliveIntervalMs: duration(2 * 60 * 60 * 1000, 'silence before a client is pinged'),
   grpcKeepaliveTimeoutMs: duration(20_000, 'time to answer before it is cut'),
@@ -78,22 +79,23 @@ const member = withFlags({
     ...experimental,
   }),
   enableGrpcGateway: toggle(true, 'serve the API as JSON, too'),
-  /** For throw-away servers only. */
+  /** This is only suitable for disposable servers. */
   unsafeNoFsync: toggle(false, 'answer before the log is on disk'),
 })
 
 const cluster = withFlags({
   initialAdvertisePeerUrls: urls([peerUrl], 'where members are told to come', nonEmptyAndLogged),
   advertiseClientUrls: urls([clientUrl], 'where clients are told to come', nonEmptyAndLogged),
-  /** This member included. */
+  /** The list includes this member. */
   initialCluster: text(`default=${peerUrl}`, 'members of a new cluster: name=url,...', log),
-  // Who leaves it empty by mistake may have meant to join.
+  // An empty value is an error, because a user who left it empty by mistake may have meant to join
+  // a cluster.
   initialClusterState: choice(['new', 'existing'])('new', 'new, or existing to join', {
     isEmptyDefault: false,
     ...log,
   }),
   initialClusterToken: text('etcd-cluster', 'keeps clusters apart', log),
-  /** Members agree on no newer one. */
+  /** The members never agree on a cluster version that is newer than this. */
   maxClusterVersion: version(clusterVersion, 'lets older members join: 3.4, 3.5 ...'),
   preVote: toggle(true, 'ask before a campaign', log),
   forceNewCluster: toggle(false, 'go on without the other members', log),
@@ -102,12 +104,12 @@ const cluster = withFlags({
     gate: 'InitialCorruptCheck',
     log: 'initial-corrupt-check',
   }),
-  /** Has the log say how much time long leases have left, for the next leader. */
+  /** Writes the remaining TTL of long leases to the Raft log, for the next leader. */
   leaseCheckpoint: toggle(false, 'keep what leases have left', {
     flag: 'experimental-enable-lease-checkpoint',
     gate: 'LeaseCheckpoint',
   }),
-  /** Taken for granted here. */
+  /** This server always persists lease checkpoints. */
   leaseCheckpointPersist: toggle(false, 'on disk, too', {
     flag: 'experimental-enable-lease-checkpoint-persist',
     gate: 'LeaseCheckpointPersist',
@@ -140,18 +142,21 @@ const compaction = withFlags({
   }),
 })
 
-/** Files have a section for each port, with names that do not tell the port again. */
+/**
+ * Adds each row's key within `section` of a configuration file. There is one section per port, and
+ * its keys omit the prefix that names the port.
+ */
 function inSection<T extends SettingRows>(section: string, rows: T): WithFlags<T> {
   const entries = Object.entries(withFlags(rows)).map(([name, setting]) => {
     const key = setting.flag.replace(/^(client-cert-(?=allowed)|peer-(cert-(?=allowed))?)/, '')
     return [name, { keys: [`${section}.${key}`], ...setting }]
   })
-  return Object.fromEntries(entries) as WithFlags<T> // the same names, and rows of the same types
+  return Object.fromEntries(entries) as WithFlags<T> // The keys and the value types are unchanged.
 }
 
 const pemFile = (about: string) => file(undefined, about)
 
-/** For URLs of https and unixs. */
+/** These settings apply to https and unixs URLs. */
 const clientPort = inSection('client-transport-security', {
   certFile: pemFile('certificate of the client port'),
   keyFile: pemFile('private key of the client port'),
@@ -184,7 +189,7 @@ const peerPort = inSection('peer-transport-security', {
     'let members come from addresses that their certificates do not name',
     experimental,
   ),
-  /** Nobody checks whose it is. */
+  /** Peers do not verify the identity in such a certificate. */
   peerAutoTls: toggle(false, 'make a certificate for the other members'),
 })
 
@@ -193,12 +198,12 @@ const tlsVersion = choice(['TLS1.2', 'TLS1.3'])
 export const portTlsSettings = withFlags({
   ...clientPort,
   ...peerPort,
-  /** None: Node's choice. */
+  /** An empty list selects the default cipher suites of Node.js. */
   cipherSuites: names([], 'suites of TLS 1.2, comma separated'),
   tlsMinVersion: tlsVersion('TLS1.2', 'TLS1.2 or TLS1.3'),
-  /** Undefined: the newest there is. */
+  /** Undefined selects the newest supported version. */
   tlsMaxVersion: tlsVersion(undefined, 'TLS1.2 or TLS1.3'),
-  // Etcd takes 0 from a file for the default, and ends by it as a flag.
+  // etcd treats 0 in a configuration file as the default, but exits if the flag is 0.
   selfSignedCertValidityYears: int(
     1,
     'years that a certificate is good that the server makes',
@@ -212,7 +217,10 @@ const access = withFlags({
   hostWhitelist: origins(['*'], 'names for this server in HTTP without TLS; *: all', log),
   authToken: token({ kind: 'simple' }, 'kind of token: simple, or jwt,sign-method=...'),
   authTokenTtlSeconds: int(300, 'seconds that a simple token lives unused', zeroIsDefault),
-  /** 2 to the power of this; what is out of range is 10. */
+  /**
+   * Hashing takes 2 to the power of this many rounds. A value that is out of range is replaced by
+   * 10.
+   */
   bcryptCost: int(10, 'work of hashing a password, 4 to 31'),
 })
 
@@ -231,7 +239,7 @@ const monitoring = withFlags({
   ),
 })
 
-/** What is logged is the business of the program around a member. */
+/** The log settings are separate, because the program that hosts a member configures logging. */
 export const logSettings = withFlags({
   level: level('info', 'debug, info, warn, error, panic or fatal', { flag: 'log-level' }),
   outputs: names(['default'], 'stderr, stdout and files that the log goes to', {
@@ -258,7 +266,7 @@ export const settings = {
   ...monitoring,
 }
 
-/** In the order of the manual. */
+/** The settings by group, in the order of the manual. */
 export const settingGroups: Readonly<Record<string, Settings>> = {
   Member: member,
   Cluster: cluster,
@@ -268,7 +276,9 @@ export const settingGroups: Readonly<Record<string, Settings>> = {
   Log: logSettings,
 }
 
-/** Settings of one member. Everything has a value; `defaultConfig` is etcd's own choice. */
+/**
+ * The settings of one member. Every setting has a value, and `defaultConfig` holds etcd's defaults.
+ */
 export type ServerConfig = ConfigOf<typeof settings>
 export type LogSettings = ConfigOf<typeof logSettings>
 

@@ -1,10 +1,11 @@
-// slow-requests.ts: warns of requests that took long, with the messages and fields of etcd, which
-// people search for first when a cluster is slow:
+// `SlowRequests` logs warnings about slow requests. It uses etcd's messages and fields, because
+// operators search for those first when a cluster is slow:
 //
-//     apply request took too long   a write while it was applied, or a read from its start
-//     request stats                 a whole call, waiting for the log and for others included
+//     apply request took too long   the time to apply a write, or the whole time of a read
+//     request stats                 a whole call, including the wait for the log and for peers
 //
-// Whoever has taken the time compares it with a limit here; nothing else is done for the others.
+// The caller measures the duration and compares it with `applyThresholdMs` or `callThresholdMs`, so
+// fast requests cause no work here.
 
 import type { Clock } from '../platform/clock.js'
 import type { Log, LogFields } from '../platform/log.js'
@@ -27,24 +28,27 @@ interface SlowRequestsDeps {
   config: Pick<ServerConfig, 'warningApplyDurationMs' | 'warningUnaryRequestDurationMs'>
   log: Log
   clock: Pick<Clock, 'wall'>
-  /** Of applies that took too long. */
+  /** Counts the requests that took too long to apply. */
   count: Counter
 }
 
 interface FinishedCall {
   path: string
-  /** Address of the client. */
+  /** The address of the client. */
   peer: string
   tookMs: number
   request: Buffer
-  /** Undefined when the call failed. */
+  /** The encoded response, or undefined if the call failed. */
   response?: Uint8Array
   error?: string
 }
 
-/** An entry of the log whose request took long to apply. */
+/** A log entry whose request was slow to apply. */
 interface AppliedEntry {
-  /** Of the request, which may have been read without its header. */
+  /**
+   * The request ID. It is passed separately because `request` may have been decoded without its
+   * header.
+   */
   id: bigint
   request: InternalRaftRequest
   tookMs: number
@@ -53,9 +57,9 @@ interface AppliedEntry {
 
 export class SlowRequests {
   readonly #deps: SlowRequestsDeps
-  /** An entry that took longer than this to apply is to be reported. */
+  /** An entry that took longer than this to apply should be reported to `onApplied`. */
   readonly applyThresholdMs: number
-  /** The same for a call. */
+  /** A call that took longer than this should be reported to `onCall`. */
   readonly callThresholdMs: number
 
   constructor(deps: SlowRequestsDeps) {
@@ -103,7 +107,10 @@ export class SlowRequests {
   }
 }
 
-/** What a read was and gave; undefined for anything else, which has been applied from the log. */
+/**
+ * Returns the log fields that describe a read and its result. Returns undefined for any other call,
+ * because writes are reported when they are applied.
+ */
 function readLogFields({ path, request, response }: FinishedCall): LogFields | undefined {
   const size = response === undefined ? '' : `size:${response.length}`
   if (path === '/etcdserverpb.KV/Range') {
@@ -129,7 +136,10 @@ const isKvMethodPath = (path: string): path is KvMethodPath => Object.hasOwn(kvR
 const formatKvRequest = (path: KvMethodPath, request: Buffer): string =>
   formatMessage(methods[path]?.request ?? '', kvRequestCodecs[path].decode(request))
 
-/** As etcd, which has figures for the methods about keys alone. */
+/**
+ * Returns the fields of the "request stats" line. As in etcd, only the key-value methods have
+ * counts and sizes.
+ */
 function statsLogFields({ path, request, response = emptyBuffer }: FinishedCall): LogFields {
   const isKvMethod = isKvMethodPath(path)
   const { requests, responses } = isKvMethod ? callCounts(path, request, response) : unknownCounts
@@ -145,7 +155,7 @@ function statsLogFields({ path, request, response = emptyBuffer }: FinishedCall)
 const emptyBuffer = Buffer.alloc(0)
 const unknownCounts = { requests: -1, responses: -1 }
 
-/** Tags of the numbers that answers have beside what was found. */
+/** The protobuf tags of the scalar response fields that the statistics need. */
 const tags = { rangeCount: 0x20, deleted: 0x10, succeeded: 0x10 } as const
 
 function callCounts(path: KvMethodPath, request: Buffer, response: Uint8Array) {
@@ -164,7 +174,7 @@ function callCounts(path: KvMethodPath, request: Buffer, response: Uint8Array) {
   }
 }
 
-/** Keys in a RangeResponse, without decoding them. */
+/** Counts the key-values in an encoded RangeResponse without decoding them. */
 function countKvs(response: Uint8Array): number {
   let count = 0
   for (const { tag } of iterateFields(response)) if (tag === rangeTag.kvs) count++
@@ -180,7 +190,9 @@ function readVarintField(message: Uint8Array, fieldTag: number): number {
   return 0
 }
 
-/** The same object again and again. */
+/**
+ * Iterates over the top-level fields of an encoded message. It reuses one object for all fields.
+ */
 function* iterateFields(message: Uint8Array): Generator<FieldSpan> {
   const field: FieldSpan = { tag: 0, from: 0, to: 0 }
   for (let offset = 0; offset < message.length; offset = field.to) {
@@ -190,10 +202,10 @@ function* iterateFields(message: Uint8Array): Generator<FieldSpan> {
 }
 
 /**
- * A request as the log shows it, in the form of etcd's: `header:<ID:7> put:<key:"a" value_size:3>`.
- * Fields have their names in the .proto files, those with their default are left out. Of values
- * only the size is told, and nothing of passwords and tokens, because logs are read by people who
- * may not read the keys.
+ * Formats a request for the log as etcd does: `header:<ID:7> put:<key:"a" value_size:3>`. Fields
+ * have their protobuf names, and those with default values are omitted. Values appear only as
+ * sizes, and passwords and tokens not at all, because the readers of a log may not be permitted to
+ * read the keys.
  */
 function formatRaftRequest(id: bigint, { header, ...request }: InternalRaftRequest): string {
   const fieldTexts = Object.entries(request).flatMap(([field, message]) =>
@@ -204,13 +216,19 @@ function formatRaftRequest(id: bigint, { header, ...request }: InternalRaftReque
   return [`header:<ID:${id}>`, ...fieldTexts].join(' ')
 }
 
-/** range_end as RangeEnd, peerURLs as PeerURLs. */
+/**
+ * Converts a protobuf field name to its Go name, such as `range_end` to `RangeEnd` and `peerURLs`
+ * to `PeerURLs`.
+ */
 export const goName = (name: string): string =>
   name.replace(/(?:^|_)(\w)/g, (_, letter: string) => letter.toUpperCase())
 
 const secretFields: ReadonlySet<string> = new Set(['password', 'hashedPassword', 'simple_token'])
 
-/** `type`: its full name, for the names of enums. */
+/**
+ * Formats the fields of a message. `type` is the full name of the message type, which is needed to
+ * look up enum names.
+ */
 function formatMessage(type: string, message: object): string {
   const fields = Object.entries(message).flatMap(([name, value]) => {
     if (secretFields.has(name)) return []

@@ -1,9 +1,13 @@
-// wait.ts: who waits for what the log brings: a request, an index, a leader.
+// This module lets callers wait for Raft: for the outcome of a request (`RequestWait`), for an
+// applied index (`IndexWait`), and for the prolonged absence of a leader (`NoLeaderMonitor`).
 import type { InternalRaftRequest } from '../protocol/etcd/gen/raft_internal.js'
 import { EtcdError } from '../protocol/etcd/rpc-errors.js'
 import { SortedIdMap } from '../protocol/grpc/sorted-id-map.js'
 
-/** What was proposed, and what the proposer has read of it. */
+/**
+ * The encoded entry that was proposed, together with the request that the proposer has already
+ * decoded.
+ */
 export interface DecodedProposal {
   readonly data: Buffer
   readonly request: InternalRaftRequest
@@ -18,22 +22,28 @@ interface Waiter<T> {
 }
 
 /**
- * Who waits for which request. A proposal is registered under its request id before it goes into
- * the log; when the entry is applied here, the applier hands its outcome to the id. On other
- * members nobody waits for that id, and the outcome is dropped. An outcome that does not come in
- * time is given up, though the entry may still be applied later.
+ * Tracks the requests that wait for their outcome. A proposal is registered under its request ID
+ * before it enters the log. When this member applies the entry, the applier resolves that ID. Other
+ * members have no waiter for the ID and drop the outcome. A request that times out is rejected,
+ * although its entry may still be applied later.
  */
 export class RequestWait<T> {
-  /** By the counter in the id. That is the order of deadlines, too: all wait equally long. */
+  /**
+   * The waiters, keyed by the counter in their ID. That is also the order of their deadlines,
+   * because all have the same timeout.
+   */
   readonly #waiters = new SortedIdMap<Waiter<T>>()
   timedOutCount = 0
 
-  /** Requests registered and not yet answered. */
+  /** The number of registered requests that have no outcome yet. */
   get size(): number {
     return this.#waiters.size
   }
 
-  /** `id` is the latest of RequestIds. */
+  /**
+   * Registers a request and returns the promise of its outcome. `id` must be the most recent ID
+   * from `RequestIds`.
+   */
   register(id: bigint, deadlineMs: number, proposal?: DecodedProposal): Promise<T> {
     return new Promise((resolve, reject) =>
       this.#waiters.add(counterOf(id), { id, deadlineMs, proposal, resolve, reject }),
@@ -41,8 +51,9 @@ export class RequestWait<T> {
   }
 
   /**
-   * The request in an entry of the log, if it need not be read again. The bytes must be the very
-   * ones that were proposed: every member has to do the same, whatever an id says.
+   * Returns the already decoded request for a log entry, if there is one. `data` must be the very
+   * buffer that was proposed: all members must apply the same request, so a matching ID is not
+   * enough.
    */
   decodedRequest(data: Buffer, id: bigint): InternalRaftRequest | undefined {
     const proposal = this.#waiters.get(counterOf(id))?.proposal
@@ -57,7 +68,10 @@ export class RequestWait<T> {
     this.#take(id)?.reject(error)
   }
 
-  /** Gives up those whose time has come; `reason` says why, given when one had its deadline. */
+  /**
+   * Rejects the requests whose deadline has passed. `reason` returns the error for a given
+   * deadline.
+   */
   expire(nowMs: number, reason: (deadlineMs: number) => Error): void {
     for (const { id, deadlineMs } of this.#waiters.values()) {
       if (deadlineMs > nowMs) return
@@ -70,29 +84,35 @@ export class RequestWait<T> {
     for (const { id } of this.#waiters.values()) this.reject(id, error)
   }
 
-  /** Another member may have given the same counter to a request of its own. */
+  /**
+   * Removes and returns the waiter for `id`. It compares the full ID, because another member may
+   * have used the same counter.
+   */
   #take(id: bigint): Waiter<T> | undefined {
     const counter = counterOf(id)
     return this.#waiters.get(counter)?.id === id ? this.#waiters.remove(counter) : undefined
   }
 }
 
-/** Without the bits that name the member: what is left fits a number. */
+/** Strips the member bits from a request ID. The remaining 48 bits fit in a number. */
 const counterOf = (id: bigint): number => Number(id & 0xffff_ffff_ffffn)
 
-/** Who waits until this member has applied an entry of the log. */
+/** Lets callers wait until this member has applied a given log index. */
 export class IndexWait {
   readonly #waiters = new Map<() => void, number>()
   #appliedIndex = 0
 
-  /** Everything up to `index` is applied. */
+  /**
+   * Records that all entries up to `index` are applied, and wakes the callers that were waiting for
+   * them.
+   */
   onApplied(index: number): void {
     this.#appliedIndex = index
     for (const [resolve, targetIndex] of this.#waiters)
       if (targetIndex <= index) this.#release(resolve)
   }
 
-  /** Resolves when the index is applied, or when the signal says that nobody cares any more. */
+  /** Resolves when `index` is applied or `signal` is aborted. */
   wait(index: number, signal: AbortSignal): Promise<void> {
     if (index <= this.#appliedIndex || signal.aborted) return Promise.resolve()
     return new Promise((resolve) => {
@@ -107,15 +127,15 @@ export class IndexWait {
   }
 }
 
-/** An election takes its time, so only the third look without a leader counts. */
+/** An election takes time, so only the third consecutive check without a leader counts. */
 const leaderlessChecksMax = 3
 
-/** Tells streams that there has been no leader for too long. */
+/** Notifies streams when there has been no leader for too long. */
 export class NoLeaderMonitor {
   readonly #subscribers = new Set<(error: EtcdError) => void>()
   #leaderlessChecks = 0
 
-  /** To be called once an election timeout. */
+  /** Records whether there is a leader. The owner must call this once per election timeout. */
   check(hasLeader: boolean): void {
     this.#leaderlessChecks = hasLeader ? 0 : this.#leaderlessChecks + 1
     if (this.#leaderlessChecks < leaderlessChecksMax) return
@@ -123,7 +143,10 @@ export class NoLeaderMonitor {
     this.#subscribers.clear()
   }
 
-  /** `lost` rejects when there has been no leader for too long; forget() when nobody cares. */
+  /**
+   * Returns `lost`, which rejects when there has been no leader for too long, and `unsubscribe`,
+   * which the caller must call when it is done.
+   */
   watch(): { lost: Promise<never>; unsubscribe(): void } {
     let reject: (error: EtcdError) => void = () => {}
     const lost = new Promise<never>((_, fail) => {

@@ -1,11 +1,11 @@
-// crc32c-wasm.ts: the inner loop of CRC-32C as a WebAssembly function, put together here opcode by
-// opcode: it is one loop of a few dozen instructions, and three times as fast as the same loop in
-// JavaScript. Its memory holds the tables of crc32c.ts and behind them the bytes to be summed.
+// This module assembles the inner loop of CRC-32C as a WebAssembly function, opcode by opcode. The
+// loop has only a few dozen instructions and is three times as fast as the same loop in JavaScript.
+// The WebAssembly memory holds the lookup tables of `crc32c`, followed by the input bytes.
 //
 //     (func (param $crc i32) (param $at i32) (param $end i32) (result i32)
 //       loop
-//         the four words at $at, the first one xor $crc, give the next $crc: 16 lookups
-//         $at += 16, again while $at < $end
+//         load four words at $at, xor the first with $crc, compute the next $crc with 16 lookups
+//         $at += 16, repeat while $at < $end
 //       $crc)
 
 const [crc, at, end, ...words] = [0, 1, 2, 3, 4, 5, 6]
@@ -31,9 +31,12 @@ const localSet = (local: number): Code => [opcode.set, local]
 const constant = (value: number): Code => [i32.const, ...signedLeb128(value)]
 const loadAt = (offset: number): Code => [i32.load, 2, ...unsignedLeb128(offset)]
 
-/** What the byte of `word` that starts at bit `from` means with `behind` bytes behind it. */
+/**
+ * Emits the table lookup for the byte of `word` that starts at bit `fromBit`. `bytesAfter` is the
+ * number of bytes that follow it in the 16-byte step.
+ */
 function byteLookup(bytesAfter: number, word: number, fromBit: number): Code {
-  const shift = fromBit - 2 // An entry has four bytes.
+  const shift = fromBit - 2 // A table entry has four bytes.
   const [count, direction] =
     shift < 0 ? [-shift, i32.shiftLeft] : ([shift, i32.shiftRight] as const)
   const address = [...localGet(word), ...constant(count), direction, ...constant(0x3fc), i32.and]
@@ -57,7 +60,8 @@ function functionBody(): Code {
     ...loadAt(4 * (i + 1)),
     ...localSet(word),
   ])
-  // The word that needs the sum of the step before comes last, so that the others need not wait.
+  // The word that depends on the previous step's CRC is processed last, so that the other lookups
+  // do not wait for it.
   const sum = others.flatMap((word, i) => [
     ...wordLookups(8 - 4 * i, word),
     ...(i > 0 ? [i32.xor] : []),
@@ -132,23 +136,31 @@ function signedLeb128(value: number): Code {
 
 export interface WasmCrc {
   readonly memory: Uint8Array
-  /** Goes on from `crc` over memory from `at` to `end`, a whole number of 16 bytes, not none. */
+  /**
+   * Continues `crc` over `memory` from `at` to `end`. The length must be a positive multiple of 16.
+   */
   sum(crc: number, at: number, end: number): number
 }
 
 const wasmPageBytes = 65536
 
-/** As much of it as is used here: the types of Node's globals do not have it. */
+/**
+ * Declares the parts of the WebAssembly API that are used here, because Node's type definitions do
+ * not include it.
+ */
 declare const WebAssembly: {
   Module: new (bytes: Uint8Array) => object
   Instance: new (module: object) => { exports: object }
 }
 
-/** The tables come first in the memory. */
+/**
+ * Instantiates the module. Its memory starts with `tables`, followed by space for `dataBytes` of
+ * input.
+ */
 export function createWasmCrc(tables: Int32Array, dataBytes: number): WasmCrc {
   const pages = Math.ceil((tables.byteLength + dataBytes) / wasmPageBytes)
   const { exports } = new WebAssembly.Instance(new WebAssembly.Module(moduleBytes(pages)))
-  // The module above has just these two.
+  // The cast is safe because `moduleBytes` defines exactly these two exports.
   const { memory, sum } = exports as { memory: { buffer: ArrayBuffer }; sum: WasmCrc['sum'] }
   new Int32Array(memory.buffer).set(tables)
   return { memory: new Uint8Array(memory.buffer), sum }

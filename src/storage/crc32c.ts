@@ -1,24 +1,30 @@
-// crc32c.ts: the Castagnoli checksum that etcd's log, its .snap files and HashKV use. Reflected
-// polynomial 0x82f63b78, all ones before and after. Sixteen bytes are taken in a step ("slicing"):
-// the table for slice k holds the effect of a byte that has k more bytes behind it in the step. All
-// slices stand in one array, 256 entries each: one array to look in is what makes it fast. Longer
-// data is summed by crc32c-wasm.ts, from the same tables.
+// This module computes CRC-32C (Castagnoli), the checksum of etcd's WAL, its .snap files and
+// HashKV. It uses the reflected polynomial 0x82f63b78, with all bits set in both the initial value
+// and the final xor.
+//
+// Each step processes 16 bytes ("slicing-by-16"). The table for slice k holds the effect of a byte
+// that is followed by k more bytes in the step. All slices share one array, with 256 entries each,
+// because lookups in a single array are fast. Longer inputs are processed by `WasmCrc`, which uses
+// the same tables.
 import { createWasmCrc, type WasmCrc } from './crc32c-wasm.js'
 
 const polynomial = 0x82f63b78
 const sliceCount = 16
 const table = buildTable()
 
-/** Below this, copying the data to where WebAssembly can see it costs more than it saves. */
+/** For shorter inputs, copying the data into WebAssembly memory costs more than it saves. */
 const wasmInputBytesMin = 512
-/** What is copied at a time: small enough to stay in a cache next to the tables. */
+/**
+ * The number of bytes that are copied at a time. It is small enough to stay in the CPU cache
+ * together with the tables.
+ */
 const wasmChunkBytes = 64 * 1024
 const isLittleEndian = new Uint8Array(new Uint32Array([1]).buffer)[0] === 1
 let wasmCrc: WasmCrc | undefined
 
 /**
- * Checksum of `data`, or of its first `length` bytes. With `chained`, the result for what came
- * before, continues it: crc32c(a‖b) = crc32c(b, crc32c(a)).
+ * Returns the checksum of the first `length` bytes of `data`. Pass an earlier result as
+ * `previousCrc` to continue it: crc32c(a‖b) = crc32c(b, crc32c(a)).
  */
 export function crc32c(data: Uint8Array, previousCrc = 0, length = data.length): number {
   if (length < wasmInputBytesMin || !isLittleEndian) {
@@ -62,7 +68,7 @@ function updateCrc(initialCrc: number, data: Uint8Array, from: number, end: numb
   return crc
 }
 
-// The two lookups are inside by construction; the type system cannot know that.
+// The indexes in these two functions are always in bounds, which the type checker cannot verify.
 function lookup(slice: number, value: number): number {
   return table[slice * 256 + value] as number
 }

@@ -1,14 +1,16 @@
-// data-dir.ts: the data directory: what may stand in it, what must, and who uses it.
+// This module opens a member's data directory: it validates the layout, creates missing directories
+// and takes the lock.
 //
-//     DATA/                       0700
-//     DATA/member/tsctl.lock      while a tsctl runs
-//     DATA/member/snap/db         the checkpoint; must be there once the log cannot replace it
-//     DATA/member/snap/*.snap     who is in the cluster
-//     DATA/member/wal/*.wal       the log, unless --wal-dir says where else
+//     DATA/                       mode 0700
+//     DATA/member/tsctl.lock      exists while a tsctl server is running
+//     DATA/member/snap/db         the checkpoint; required once the WAL cannot rebuild it
+//     DATA/member/snap/*.snap     cluster membership
+//     DATA/member/wal/*.wal       the WAL, unless --wal-dir names another location
 //
-// Decided here, from names alone: whether the directory can be written to, is free, and complete.
-// What is in the files is for others: the log for the reader of the log, and whether db and log
-// fit together for the server, which alone knows the index that db was written at.
+// The checks use file names only, and establish that the directory is writable, not in use and
+// complete. File contents are validated elsewhere: the WAL reader checks the WAL, and the server
+// checks that the database matches the WAL, because only the server has the index at which the
+// database was written.
 import path from 'node:path'
 import type { Files } from '../platform/files.js'
 import type { Log } from '../platform/log.js'
@@ -26,33 +28,38 @@ export { DataDirError } from './errors.js'
 interface DataDirOptions {
   files: Files
   log: Log
-  /** Where the log lives; default DIR/member/wal. */
+  /** The WAL directory. Defaults to DIR/member/wal. */
   walDir?: string
-  /** In whose name the lock is held; default this process. */
+  /** The owner of the directory lock. Defaults to the current process. */
   owner?: LockOwner
 }
 
 export interface DataDir {
-  /** Neither log nor db nor snapshot: a member that has never run. */
+  /** True if there is no WAL, database or snapshot, which means that the member has never run. */
   readonly fresh: boolean
   readonly hasLog: boolean
   /**
-   * False with a log: the log goes back to its first entry and can replace the db. True without
-   * a log: a first start was cut short, or the log is lost; the db's consistent index tells.
+   * Whether the database file exists. If there is a WAL but no database, the WAL reaches back to
+   * its first entry and can rebuild the database. If there is a database but no WAL, either the
+   * first start was interrupted or the WAL was lost; the database's consistent index shows which.
    */
   readonly hasDb: boolean
-  /** Without a log: one was being made when the last start ended. */
+  /** True if there is no WAL, but one was being created when the previous start was interrupted. */
   readonly hasUnfinishedLog: boolean
   readonly dir: string
   readonly snapDir: string
   readonly walDir: string
-  /** member/snap/db, the checkpoint. */
+  /** The path of the checkpoint database, member/snap/db. */
   readonly dbFile: string
-  /** Gives the directory free for the next process. */
+  /** Releases the directory lock. */
   close(): Promise<void>
 }
 
-/** Checks, creates where needed, tidies and locks a data directory. Throws DataDirError. */
+/**
+ * Validates and locks a data directory, creates it if necessary, and removes leftover temporary
+ * files.
+ * @throws DataDirError if the directory cannot be used.
+ */
 export async function openDataDir(dir: string, options: DataDirOptions): Promise<DataDir> {
   const { files } = options
   const memberDir = `${dir}/member`
@@ -78,10 +85,16 @@ interface Paths extends Pick<DataDir, 'dir' | 'snapDir' | 'walDir' | 'dbFile'> {
   memberDir: string
 }
 
-/** What every file system may have at its top, and what is made to see if it can be written to. */
+/**
+ * Entries that are expected in any directory: `lost+found` at the root of a file system, and the
+ * file that `checkWritable` creates.
+ */
 const ignoredNames = ['lost+found', '.touch']
 
-/** Like etcd, a member does not mind files of others: homes, mounts and images bring their own. */
+/**
+ * Rejects the directory of an etcd proxy. As in etcd, unrelated files cause only a warning, because
+ * home directories, mounts and container images often contain some.
+ */
 async function checkDirEntries(paths: Paths, { files, log }: DataDirOptions): Promise<void> {
   const { dir, walDir } = paths
   const names = await listIfExists(dir, 'data-dir', files)
@@ -95,7 +108,10 @@ async function checkDirEntries(paths: Paths, { files, log }: DataDirOptions): Pr
   await listIfExists(walDir, 'wal-dir', files)
 }
 
-/** None for a directory that is not there. */
+/**
+ * Lists `dir`, or returns an empty array if it does not exist. `label` names the directory in error
+ * messages.
+ */
 async function listIfExists(dir: string, label: string, files: Files): Promise<string[]> {
   try {
     const stat = await files.stat(dir)
@@ -128,7 +144,8 @@ async function ensureWritableDirs(paths: Paths, { files, log }: DataDirOptions):
       throw toDataDirError('create', directory, error)
     }
   }
-  // All at once: they are in one journal, whose first sync is that of the others.
+  // Sync concurrently: the new directories share one file system journal, so the first sync also
+  // covers the others.
   await Promise.all(createdDirs.map((directory) => syncParent(directory, files)))
   if (await files.exists(walDir)) existingDirs.push(walDir)
   for (const directory of existingDirs) await checkWritable(directory, files)
@@ -161,7 +178,7 @@ async function checkNotUsedByEtcd({ dir, dbFile, walDir }: Paths, files: Files):
   throw new DataDirError(`data-dir "${dir}" is in use by ${holder}, which locks ${lockedFile.file}`)
 }
 
-/** Half-written files of a process that was stopped. */
+/** Removes the partially written files of an interrupted process. */
 async function removeLeftovers({ snapDir }: Paths, files: Files): Promise<void> {
   for (const name of await files.list(snapDir)) {
     if (/^(db\.tmp\.|tmp)/.test(name)) await files.remove(`${snapDir}/${name}`)
@@ -202,7 +219,10 @@ async function checkComplete(
   return contents
 }
 
-/** Earlier releases, and etcd, make a first log in a directory beside its place. */
+/**
+ * Returns whether a partially created WAL exists. etcd and earlier tsctl releases create the first
+ * WAL in a sibling directory with the suffix `.tmp`.
+ */
 async function hasPartialWal(walDir: string, files: Files): Promise<boolean> {
   return (await files.exists(`${walDir}/${tempSegmentName}`)) || files.exists(`${walDir}.tmp`)
 }

@@ -1,15 +1,16 @@
-// dir-lock.ts: keeps a second tsctl out of a data directory, and sees a running etcd in it.
+// This module prevents two tsctl servers from using the same data directory, and detects an etcd
+// that is using it.
 //
-// Ours is a file, member/tsctl.lock, that names its owner. A process that was killed leaves it
-// behind, so it counts only while that very process runs. etcd locks its log and db with system
-// calls that Node does not have. They are listed in /proc/locks by inode, which shows an etcd that
-// is there now; it cannot keep one from starting later.
+// tsctl's lock is the file member/tsctl.lock, which identifies its owner. A killed process leaves
+// the file behind, so the lock is valid only while that exact process is running. etcd locks its
+// WAL and database with system calls that Node does not expose. /proc/locks lists those locks by
+// inode, which reveals an etcd that is running now but cannot prevent one from starting later.
 import path from 'node:path'
 import { systemClock } from '../platform/clock.js'
 import type { Files } from '../platform/files.js'
 import { DataDirError, toDataDirError } from './errors.js'
 
-/** Takes the lock; the function returned gives it back. */
+/** Acquires the lock and returns a function that releases it. */
 export async function acquireLock(
   file: string,
   owner: LockOwner,
@@ -19,7 +20,7 @@ export async function acquireLock(
     await removeStaleLock(file, owner, files)
     if (!(await createLock(file, owner.identity, files))) throw inUseError(file, 'another process')
   }
-  // Another start that saw the file before our name was in it has taken it for a leftover.
+  // A concurrent start may have read the file while it was still empty and removed it as stale.
   if ((await readTrimmedFile(file, files)) !== owner.identity)
     throw inUseError(file, 'another process')
   return async () => {
@@ -45,14 +46,14 @@ async function createLock(file: string, identity: string, files: Files): Promise
   }
 }
 
-/** Takes a lock of a dead process out of the way. Throws if its owner lives. */
+/** Removes the lock file of a dead process. Throws if its owner is still running. */
 async function removeStaleLock(file: string, owner: LockOwner, files: Files): Promise<void> {
   const holderIdentity = await readTrimmedFile(file, files)
   if (holderIdentity === undefined) return
   if (holderIdentity !== '' && (await owner.isAlive(holderIdentity)))
     throw inUseError(file, `process ${pidFromIdentity(holderIdentity)}`)
-  // Another start may have found the same and be ahead of us: what is moved away must be what
-  // was looked at, or else goes back.
+  // A concurrent start may have found the same stale lock and already replaced it. Move the file
+  // aside, check that it is the one that was inspected, and move it back if it is not.
   const asidePath = `${file}.${pidFromIdentity(owner.identity)}`
   await files.rename(file, asidePath)
   if ((await readTrimmedFile(asidePath, files)) !== holderIdentity) {
@@ -67,13 +68,13 @@ function inUseError(file: string, holder: string): DataDirError {
   return new DataDirError(`data-dir "${dir}" is in use by ${holder} (${file})`)
 }
 
-/** The first of `candidates` on which somebody holds a lock as etcd does. */
+/** Returns the first of `candidates` on which a process holds the kind of lock that etcd uses. */
 export async function findFileLockedByEtcd(
   candidates: readonly string[],
   files: Files,
 ): Promise<LockedFile | undefined> {
   const lockedFile = await findLockedFile(candidates, files)
-  // The locks of a killed etcd are there until it has ended.
+  // A killed etcd keeps its locks until it has exited, so wait for that and check again.
   const hasHolderExited =
     lockedFile?.pid !== undefined && (await waitForExit(Number(lockedFile.pid), files))
   return hasHolderExited ? findLockedFile(candidates, files) : lockedFile
@@ -81,7 +82,7 @@ export async function findFileLockedByEtcd(
 
 interface LockedFile {
   file: string
-  /** Undefined when the system does not say. */
+  /** The ID of the process that holds the lock, or undefined if the kernel does not report it. */
   pid: string | undefined
 }
 
@@ -99,7 +100,10 @@ async function findLockedFile(
   return undefined
 }
 
-/** From lines such as `1: OFDLCK ADVISORY  WRITE -1 fe:00:1234 0 EOF`: inode to process. */
+/**
+ * Parses /proc/locks into a map from inode to process ID. A line looks like `1: OFDLCK ADVISORY
+ * WRITE -1 fe:00:1234 0 EOF`.
+ */
 function parseLocks(text: string): Map<bigint, string> {
   const linePattern = /^\d+: (?:FLOCK|OFDLCK)\s+\S+\s+WRITE\s+(-?\d+) [0-9a-f]+:[0-9a-f]+:(\d+) /
   const pidsByInode = new Map<bigint, string>()
@@ -110,27 +114,33 @@ function parseLocks(text: string): Map<bigint, string> {
   return pidsByInode
 }
 
-// A process that was killed can be seen in /proc for a while:
+// A killed process stays visible in /proc for a while, in one of two states:
 //
-//     dying    the kill has reached it, but a thread is still in a write, or its memory is being
-//              given back. Its files and ports are still open, so a new server has to wait.
-//     zombie   it has ended, and its parent has not asked how. Some parents never do (the first
-//              process of many containers), so a zombie counts as ended.
+//     dying    It has received the signal, but a thread is still in a write or its memory is being
+//              released. Its files and ports are still open, so a new server has to wait.
+//     zombie   It has exited, but its parent has not reaped it. Some parents never do (such as
+//              PID 1 in many containers), so a zombie counts as exited.
 //
-// Where there is no /proc, only the process number is looked at.
+// On systems without /proc, only the process ID is checked.
 
 export interface LockOwner {
   /** Persisted format: the lock file's only line, `PID START_TIME BOOT_ID`, unique to a process. */
   identity: string
-  /** Waits for a process that is dying. */
+  /**
+   * Returns whether the process with this identity is running. If it is dying, waits for it to exit
+   * first.
+   */
   isAlive(identity: string): Promise<boolean>
 }
 
-/** A killed process ends within this, unless its disk hangs. */
+/** How long to wait for a killed process to exit. It takes longer only if its disk hangs. */
 const exitTimeoutMs = 10_000
 const pollIntervalMs = 20
 
-/** This process, as the system knows it: process number, start time and boot. */
+/**
+ * Returns the `LockOwner` for the current process. Its identity consists of the process ID, the
+ * start time and the boot ID.
+ */
 export async function currentProcessOwner(files: Files): Promise<LockOwner> {
   const ownIdentity = await readProcessIdentity(process.pid, files)
   if (ownIdentity === undefined) {
@@ -153,7 +163,7 @@ export async function currentProcessOwner(files: Files): Promise<LockOwner> {
 
 export const pidFromIdentity = (identity: string): number => Number(identity.split(' ')[0])
 
-/** Waits for a process that is dying. */
+/** Returns whether the process has exited. If it is dying, waits up to `exitTimeoutMs`. */
 async function waitForExit(pid: number, files: Files): Promise<boolean> {
   const startedMs = systemClock.now()
   for (;;) {
@@ -166,13 +176,14 @@ async function waitForExit(pid: number, files: Files): Promise<boolean> {
 
 async function readProcessState(pid: number, files: Files): Promise<'runs' | 'dying' | 'ended'> {
   const procDir = `/proc/${pid}`
-  // Asked first: a signal that it sees meanwhile shows in its flags.
+  // Check for a pending SIGKILL first: if the process handles the signal in the meantime, its flags
+  // show that it is exiting.
   const isKillPending = await hasPendingKill(procDir, files)
   const mainThread = await readProcessStat(procDir, files)
   if (mainThread === undefined) return 'ended'
   const hasExited = ({ state }: ProcessStat) => /[ZX]/.test(state)
   if (hasExited(mainThread)) {
-    // The first thread of a killed process may be gone while another one is still in a write.
+    // The main thread of a killed process may have exited while another thread is still in a write.
     const tasks = await files.list(`${procDir}/task`).catch(() => [])
     const threads = await Promise.all(
       tasks.map((id) => readProcessStat(`${procDir}/task/${id}`, files)),
@@ -183,26 +194,27 @@ async function readProcessState(pid: number, files: Files): Promise<'runs' | 'dy
 }
 
 interface ProcessStat {
-  /** One letter: R, S, D, Z ... */
+  /** The one-letter process state, such as R, S, D or Z. */
   state: string
-  /** In units of the system's, since it was started. */
+  /** The start time of the process, in clock ticks since boot. */
   startTime: string
   isExiting: boolean
 }
 
-/** PF_EXITING of linux/sched.h. */
+/** The PF_EXITING flag from linux/sched.h. */
 const exitingFlag = 0x4
 
 async function readProcessStat(procDir: string, files: Files): Promise<ProcessStat | undefined> {
   const text = await readTrimmedFile(`${procDir}/stat`, files)
   if (text === undefined) return undefined
-  // The name in parentheses may hold anything. Behind it: state, ..., flags (7th), ..., start time.
+  // The command name in parentheses can contain any character. After it come the state (1st field),
+  // the flags (7th) and the start time (20th).
   const fields = text.slice(text.lastIndexOf(')') + 2).split(' ')
   const [state = '', flags = '0', startTime = ''] = [fields[0], fields[6], fields[19]]
   return { state, startTime, isExiting: (Number(flags) & exitingFlag) !== 0 }
 }
 
-/** Whether it has been sent a SIGKILL that it has not seen yet. */
+/** Returns whether the process has a pending SIGKILL. */
 async function hasPendingKill(procDir: string, files: Files): Promise<boolean> {
   const status = (await readTrimmedFile(`${procDir}/status`, files)) ?? ''
   const pending = [...status.matchAll(/^(?:SigPnd|ShdPnd):\s*([0-9a-f]+)/gm)]
@@ -225,7 +237,10 @@ function processExists(pid: number): boolean {
   }
 }
 
-/** Without blanks around it; undefined when there is no such file, or its process has gone. */
+/**
+ * Returns the trimmed contents of a file, or undefined if the file does not exist or, in /proc, its
+ * process has exited.
+ */
 export async function readTrimmedFile(file: string, files: Files): Promise<string | undefined> {
   try {
     return (await files.readFile(file)).toString().trim()

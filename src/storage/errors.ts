@@ -1,12 +1,16 @@
-// errors.ts: what storage refuses. A CorruptionError means that bytes on disk are not what was
-// written there and nothing was repaired; a DataDirError means that the directory as a whole
-// cannot be used as it stands. Both messages are one line, fit to be shown to a person.
+// This module defines the errors of the storage layer. A `CorruptionError` means that bytes on disk
+// differ from what was written and that nothing was repaired. A `DataDirError` means that the data
+// directory as a whole cannot be used in its current state. Both have one-line messages that are
+// suitable for users.
 
-/** `wal 0000-0000.wal at 4096: checksum 1a2b, expected 3c4d`: what `what` describes is damaged. */
+/**
+ * Reports a damaged file, with a message such as `wal 0000-0000.wal at 4096: checksum 1a2b,
+ * expected 3c4d`. The `what` argument names the kind of file.
+ */
 export class CorruptionError extends Error {
-  /** Path of the damaged file. */
+  /** The path of the damaged file. */
   readonly file: string
-  /** Byte offset at which reading stopped making sense. */
+  /** The byte offset at which the damage was detected. */
   readonly offset: number
   readonly expected: string
   readonly found: string
@@ -22,23 +26,29 @@ export class CorruptionError extends Error {
   }
 }
 
-/** The data directory cannot be used: foreign, in use, unwritable, or with a part missing. */
+/**
+ * The data directory cannot be used: it belongs to another program, is in use, is not writable or
+ * is incomplete.
+ */
 export class DataDirError extends Error {
   override readonly name = 'DataDirError'
 }
 
-/** The log stopped accepting writes after an I/O error; only opening it anew helps. */
+/** The WAL stopped accepting writes after an I/O error. It must be reopened. */
 export class WalBrokenError extends Error {
   override readonly name = 'WalBrokenError'
 }
 
-/** There is no room for a write. Nothing of it was kept, so it may be tried again later. */
+/** A write failed because the disk is full. No part of it was kept, so it can be retried later. */
 export class NoSpaceError extends Error {
   override readonly name = 'NoSpaceError'
   readonly code = 'ENOSPC'
 }
 
-/** What the system has against a directory: it is read-only, belongs to somebody else, is full. */
+/**
+ * Wraps a file system error on a directory (read-only, permission denied, disk full) in a
+ * `DataDirError`.
+ */
 export function toDataDirError(action: string, dir: string, cause: unknown): DataDirError {
   if (cause instanceof DataDirError) return cause
   const reason = cause instanceof Error ? cause.message : String(cause)

@@ -1,30 +1,38 @@
-// initial-cluster.ts: how a cluster begins: --initial-cluster and the peer URLs in it, with etcd's
-// checks and texts, and what each member makes of that by itself: the same ids, the same first log.
+// This module bootstraps a new cluster. It validates --initial-cluster and its peer URLs with
+// etcd's checks and error messages, and derives the member IDs, the cluster ID and the first log
+// entries. Every member computes the same values independently.
 //
 //     a=http://10.0.0.1:2380,a=http://10.1.0.1:2380,b=http://10.0.0.2:2380
 //
-// names a twice: its URLs add up. URLs are kept as text because member ids are made of that text.
+// In this example, member `a` is listed twice and gets both URLs. URLs are kept as text because
+// member IDs are hashed from that text.
 import assert from 'node:assert'
 import { createHash } from 'node:crypto'
 import { ConfChange, ConfChangeType, type Entry, EntryType } from '../protocol/etcd/gen/raft.js'
 import { MemberUrlError, parseMemberUrl } from '../protocol/etcd/member-url.js'
 import { encodeMember, type MemberRecord } from './schema.js'
 
-/** Flags that contradict each other or do not say where members are; the message is etcd's. */
+/**
+ * Reports bootstrap flags that are contradictory or lack valid peer URLs, with etcd's error
+ * message.
+ */
 export class InitialClusterError extends Error {
   override readonly name = 'InitialClusterError'
 }
 
 export interface BootstrapConfig {
-  /** The member that is asking. */
+  /** The name of the local member. */
   name: string
   initialCluster: string
   initialClusterToken: string
-  /** Comma-separated. */
+  /** The local member's peer URLs, separated by commas. */
   initialAdvertisePeerUrls: string
 }
 
-/** The members of a new cluster, in ascending order of id. Throws InitialClusterError. */
+/**
+ * Returns the members of a new cluster in ascending order of ID.
+ * @throws InitialClusterError if the flags are invalid.
+ */
 export function initialMembers(config: BootstrapConfig): MemberRecord[] {
   const { name, initialCluster, initialClusterToken, initialAdvertisePeerUrls } = config
   const advertisedUrls = parsePeerUrls(initialAdvertisePeerUrls.split(','))
@@ -40,7 +48,7 @@ export function initialMembers(config: BootstrapConfig): MemberRecord[] {
   return members.sort((a, b) => (a.id < b.id ? -1 : 1))
 }
 
-/** URLs of each member, sorted. */
+/** Parses --initial-cluster into a map from member name to sorted peer URLs. */
 export function parseInitialCluster(text: string): Map<string, string[]> {
   const urlsByName = new Map<string, string[]>()
   for (const entry of text.split(',')) {
@@ -53,7 +61,7 @@ export function parseInitialCluster(text: string): Map<string, string[]> {
   return new Map([...urlsByName].map(([name, urls]) => [name, parsePeerUrls(urls)]))
 }
 
-/** Checks URLs that members may be reached at, and sorts them by their bytes. */
+/** Validates and normalizes peer URLs, and sorts them in byte order. */
 export function parsePeerUrls(texts: readonly string[]): string[] {
   return texts.map(normalizePeerUrl).sort(compareBytes)
 }
@@ -87,7 +95,10 @@ function checkBootstrap(
   }
 }
 
-/** Compares texts: unlike etcd, which also takes two names of one address for equal. */
+/**
+ * Checks that the advertised URLs match the member's URLs in --initial-cluster. They are compared
+ * as text, whereas etcd also accepts two host names that resolve to the same address.
+ */
 function checkAdvertisedUrls(
   name: string,
   advertisedUrls: readonly string[],
@@ -132,8 +143,9 @@ function formatCluster(members: readonly (readonly [string, readonly string[]])[
 }
 
 /**
- * Id of the member that listens for peers at `peerUrls`. A member that joins later gets the time
- * appended, so that a URL used again does not bring a removed id back.
+ * Computes the ID of the member with these peer URLs. For a member that joins later,
+ * `joinedSeconds` is hashed too, so that reusing a URL does not recreate the ID of a removed
+ * member.
  */
 export function memberId(
   peerUrls: readonly string[],
@@ -161,7 +173,10 @@ export function clusterId(memberIds: readonly bigint[]): bigint {
 const compareBytes = (a: string, b: string): number =>
   Buffer.compare(Buffer.from(a), Buffer.from(b))
 
-/** The log of a new cluster: an entry for each member, by ascending id, all committed. */
+/**
+ * Returns the first log entries of a new cluster: one committed configuration change per member, in
+ * ascending order of ID.
+ */
 export const bootstrapEntries = (members: readonly MemberRecord[]): Entry[] =>
   members.map((member, index) => ({
     Type: EntryType.EntryConfChange,
@@ -170,7 +185,10 @@ export const bootstrapEntries = (members: readonly MemberRecord[]): Entry[] =>
     Data: Buffer.from(ConfChange.encode(addMemberConfChange(0n, member)).finish()),
   }))
 
-/** The change that makes `member` part of the cluster. `requestId` 0n: nobody waits for it. */
+/**
+ * Returns the configuration change that adds `member` to the cluster. `requestId` is 0n if no
+ * request is waiting for the result.
+ */
 export function addMemberConfChange(requestId: bigint, member: MemberRecord): ConfChange {
   const { isLearner, id } = member
   return {

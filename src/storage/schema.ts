@@ -1,18 +1,19 @@
-// schema.ts: what etcd's ten buckets hold, key by key: typed values to bytes and back. An encoder
-// asserts its input. A decoder returns undefined for bytes that are not of the shape: whoever read
-// them knows the file and the offset to complain about.
+// This module encodes and decodes the keys and values in the ten buckets of etcd's database.
+// Encoders assert that their input is valid. Decoders return undefined for malformed bytes, because
+// only the caller has the file and offset to report.
 //
-//     key      i64 BE main, '_', i64 BE sub (, 't' for a deletion)     mvccpb.KeyValue
-//     lease    i64 BE id                                                leasepb.Lease
-//     alarm    AlarmMember                                              nothing
-//     members  id in hexadecimal, no leading zeros                      JSON
+//     bucket   key                                                      value
+//     key      i64 BE main, '_', i64 BE sub (, 't' for a deletion)      mvccpb.KeyValue
+//     lease    i64 BE ID                                                leasepb.Lease
+//     alarm    AlarmMember                                              empty
+//     members  ID in hexadecimal, no leading zeros                      JSON
 import assert from 'node:assert'
 import { encodeJsonString, type Json, parseJson } from '../protocol/etcd/exact-json.js'
 import { Role, User } from '../protocol/etcd/gen/auth.js'
 import { Lease } from '../protocol/etcd/gen/lease.js'
 import { AlarmMember } from '../protocol/etcd/gen/rpc.js'
 
-/** All buckets, in the order in which the file keeps them. */
+/** The names of all buckets, in the order in which they are stored. */
 export const bucketNames = [
   'alarm',
   'auth',
@@ -28,7 +29,7 @@ export const bucketNames = [
 
 export type BucketName = (typeof bucketNames)[number]
 
-/** A key of the `key` bucket. main >= 0, sub >= 0, both safe integers. */
+/** A key of the `key` bucket. `main` and `sub` are non-negative safe integers. */
 export interface RevisionKey {
   main: number
   sub: number
@@ -41,7 +42,7 @@ const separator = 0x5f
 const tombstoneMark = 0x74
 
 export function encodeRevision(main: number, sub: number, tombstone = false): Buffer {
-  // Not assert() itself: it would have the text made for every record.
+  // `assert()` is avoided here because it would build the message for every record.
   if (!isNonNegativeInteger(main) || !isNonNegativeInteger(sub))
     assert.fail(`revision ${main}/${sub}`)
   const key = Buffer.allocUnsafe(tombstone ? tombstoneKeySize : revisionKeySize)
@@ -56,7 +57,7 @@ export function encodeRevision(main: number, sub: number, tombstone = false): Bu
 
 const isNonNegativeInteger = (value: number): boolean => Number.isSafeInteger(value) && value >= 0
 
-/** Reads the key that stands in `bytes` from `start` to `end`. */
+/** Decodes the revision key between the offsets `start` and `end` of `bytes`. */
 export function decodeRevision(
   bytes: Uint8Array,
   start = 0,
@@ -85,10 +86,10 @@ export const clusterKey = {
   downgrade: Buffer.from('downgrade'),
 } as const
 
-/** Whether members one minor version older are to take over, and which version that is. */
+/** Whether a downgrade to the previous minor version is in progress, and its target version. */
 export interface DowngradeRecord {
   enabled: boolean
-  /** 3.6.0; empty when none is enabled. */
+  /** A version such as 3.6.0, or an empty string if no downgrade is enabled. */
   targetVersion: string
 }
 
@@ -103,7 +104,7 @@ export function encodeDowngrade({ enabled, targetVersion }: DowngradeRecord): Bu
   return Buffer.from(JSON.stringify(stored))
 }
 
-/** Undefined for what is none. */
+/** Returns undefined if `value` is not a downgrade record. */
 export function decodeDowngrade(value: Buffer): DowngradeRecord | undefined {
   const [, targetVersion, enabled] =
     /^\{"target-version":"([\d.]*)","enabled":(true|false)\}$/.exec(value.toString()) ?? []
@@ -116,7 +117,9 @@ export const authKey = {
   revision: Buffer.from('authRevision'),
 } as const
 
-/** u64 BE: consistent_index, term, authRevision. */
+/**
+ * Encodes a big-endian 64-bit integer, the format of `consistent_index`, `term` and `authRevision`.
+ */
 export function encodeUint64(value: number): Buffer {
   assert(Number.isSafeInteger(value) && value >= 0, `value ${value}`)
   const bytes = Buffer.allocUnsafe(8)
@@ -137,11 +140,17 @@ export function decodeFlag(value: Uint8Array): boolean | undefined {
   return value.length === 1 ? value[0] === 1 : undefined
 }
 
-/** A lease as stored: no absolute time, so it starts anew with its full TTL, or what remained. */
+/**
+ * A stored lease. It has no absolute expiry time, so a restored lease starts again with its full
+ * TTL or its checkpointed remaining TTL.
+ */
 export interface LeaseRecord {
   id: bigint
   ttlSeconds: number
-  /** Seconds left at the last checkpoint; 0: never checkpointed. */
+  /**
+   * The seconds that remained at the last lease checkpoint, or 0 if the lease was never
+   * checkpointed.
+   */
   remainingTtlSeconds: number
 }
 
@@ -172,7 +181,7 @@ export function decodeLease(value: Buffer): LeaseRecord | undefined {
   return { id: BigInt(record.ID), ttlSeconds, remainingTtlSeconds }
 }
 
-/** A raised alarm. The whole record is the key; its value is empty. */
+/** An active alarm. The whole record is stored as the key, with an empty value. */
 export interface AlarmRecord {
   memberId: bigint
   alarm: AlarmMember['alarm']
@@ -203,20 +212,20 @@ export function decodeRole(value: Buffer): Role | undefined {
   return tryDecode(() => Role.decode(value))
 }
 
-/** A member of the cluster, as buckets, log entries and .snap files describe it. */
+/** A cluster member, as recorded in buckets, log entries and .snap files. */
 export interface MemberRecord {
   id: bigint
   peerUrls: readonly string[]
   isLearner: boolean
-  /** Empty until the member has started once. */
+  /** The member's name, which is empty until the member has started for the first time. */
   name: string
   clientUrls: readonly string[]
 }
 
-/** Value in `members_removed`; its key is that of the member. */
+/** The value of every entry in the `members_removed` bucket, whose keys are member IDs. */
 export const removedMemberValue: Buffer = Buffer.from('removed')
 
-/** A member id as keys and paths spell it: lower-case hexadecimal without leading zeros. */
+/** Formats a member ID for keys and paths, as lowercase hexadecimal without leading zeros. */
 export function formatMemberHex(id: bigint): string {
   return id.toString(16)
 }
@@ -240,7 +249,10 @@ export function decodeMember(json: string): (MemberRecord & { promote: boolean }
   return memberFromJson(parseJson(json))
 }
 
-/** The member that a JSON object describes, such as one in a list. */
+/**
+ * Converts a parsed JSON object, such as an element of a member list, to a member. Returns
+ * undefined if it is malformed.
+ */
 export function memberFromJson(
   fields: Json | undefined,
 ): (MemberRecord & { promote: boolean }) | undefined {
@@ -263,7 +275,7 @@ function encodeStringList(texts: readonly string[]): string {
   return `[${texts.map(encodeJsonString).join(',')}]`
 }
 
-/** Go writes a list that was never set as null. */
+/** Decodes a list of URLs. Go encodes a nil slice as null, which is treated as an empty list. */
 function decodeUrlList(value: Json | undefined): string[] | undefined {
   if (value === undefined || value === null) return []
   if (!Array.isArray(value)) return undefined
@@ -271,7 +283,7 @@ function decodeUrlList(value: Json | undefined): string[] | undefined {
   return texts.length === value.length ? texts : undefined
 }
 
-/** Eight bytes BE from `at` on, or undefined when they exceed a safe integer. */
+/** Reads a big-endian 64-bit integer. Returns undefined if it is not a safe integer. */
 function readSafeUint64(bytes: Uint8Array, offset: number): number | undefined {
   const value = readUint32(bytes, offset) * 2 ** 32 + readUint32(bytes, offset + 4)
   return value <= Number.MAX_SAFE_INTEGER ? value : undefined
@@ -287,7 +299,7 @@ function readUint32(bytes: Uint8Array, offset: number): number {
   return a * 2 ** 24 + ((b << 16) | (c << 8) | d)
 }
 
-/** The codecs throw on malformed bytes, whatever the reason. */
+/** Returns undefined if `decode` throws, which the generated codecs do for any malformed input. */
 function tryDecode<T>(decode: () => T): T | undefined {
   try {
     return decode()

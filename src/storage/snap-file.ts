@@ -1,17 +1,18 @@
-// snap-file.ts: reads and writes member/snap/TERM-INDEX.snap, which says who is in the cluster as
-// of one log entry. (A log segment is named the other way round, sequence and index.)
+// This module reads and writes member/snap/TERM-INDEX.snap, which records the cluster membership as
+// of one log entry. (WAL segments, by contrast, are named SEQUENCE-INDEX.)
 //
 //     SnapFile { crc, data }               crc: CRC-32C of data
-//       data: raftpb.Snapshot              its metadata: index, term, raft's configuration
-//         data: JSON of the v2 tree
+//       data: raftpb.Snapshot              metadata: index, term, Raft configuration
+//         data: JSON of the v2 store tree
 //           /0/members/HEXID/raftAttributes     {"peerURLs":[...],"isLearner":true}
 //           /0/members/HEXID/attributes         {"name":"...","clientURLs":[...]}, once published
-//           /0/removed_members/HEXID            only if any
-//           /0/version                          cluster version, only once determined
-//           /1                                  always there, always empty
+//           /0/removed_members/HEXID            only if members were removed
+//           /0/version                          cluster version, once it is determined
+//           /1                                  always present and empty
 //
-// etcd up to 3.5 takes its members from here, 3.6 only raft's configuration, 3.7 nothing. Ids
-// stand in names, as hexadecimal text, so plain JSON does not round them.
+// etcd up to 3.5 loads its members from this file, 3.6 loads only the Raft configuration, and 3.7
+// loads nothing. Member IDs appear only in node names, as hexadecimal text, so `JSON.parse` does
+// not round them.
 
 import type { Files } from '../platform/files.js'
 import type { Log } from '../platform/log.js'
@@ -26,15 +27,15 @@ export interface SnapMember {
   id: bigint
   peerUrls: readonly string[]
   isLearner: boolean
-  /** Absent until the member has published itself. */
+  /** The member's name and client URLs, which are absent until the member has published them. */
   attributes?: { name: string; clientUrls: readonly string[] }
 }
 
-/** What the v2 tree of a .snap file says of the cluster. */
+/** The membership data in the v2 store tree of a .snap file. */
 interface SnapTree {
   members: readonly SnapMember[]
   removed: readonly bigint[]
-  /** Cluster version such as 3.4.0; absent until it was determined. */
+  /** The cluster version, such as 3.4.0. It is absent until the cluster has determined it. */
   version?: string
 }
 
@@ -50,20 +51,23 @@ interface SnapOptions {
   log: Log
 }
 
-/** Like etcd's --max-snapshots. */
+/** The number of .snap files to keep, like etcd's --max-snapshots. */
 const snapFilesKept = 5
 
 export function snapFileName({ term, index }: { term: number; index: number }): string {
   return `${hex16(term)}-${hex16(index)}.snap`
 }
 
-/** The snapshot as raft sends it: without the database that belongs to it. */
+/** Converts `snap` to the Raft snapshot message, which does not include the database. */
 export function toRaftSnapshot({ index, term, confState, tree }: SnapFile): Snapshot {
   const metadata = { index, term, conf_state: confState }
   return { data: Buffer.from(encodeTree(tree, index)), metadata }
 }
 
-/** Writes the .snap file of `snap` in `dir`: beside, synced, renamed. */
+/**
+ * Writes the .snap file for `snap` to `dir` atomically, by syncing a temporary file and renaming
+ * it.
+ */
 export async function writeSnapFile(
   dir: string,
   snap: SnapFile,
@@ -72,7 +76,10 @@ export async function writeSnapFile(
   await writeRaftSnapshot(dir, toRaftSnapshot(snap), options)
 }
 
-/** The same for a snapshot that a leader sent. */
+/**
+ * Atomically writes the .snap file for a Raft snapshot message, such as one received from the
+ * leader.
+ */
 export async function writeRaftSnapshot(
   dir: string,
   snapshot: Snapshot,
@@ -93,9 +100,10 @@ export async function writeRaftSnapshot(
 }
 
 /**
- * The newest snapshot that the log has a record of. Its .snap file says who the members are; from
- * 3.8 on etcd writes no such file, and the record has to do. It names the members by their ids, and
- * nobody who was removed, which only would matter if an id came back.
+ * Returns the newest snapshot that has a record in the WAL. The membership normally comes from its
+ * .snap file. etcd 3.8 and later write no such file, so the WAL record is used instead. The record
+ * has only the IDs of the current members; the removed members that it lacks would matter only if
+ * an ID were reused.
  */
 export async function findNewestSnapshot(
   dir: string,
@@ -111,8 +119,8 @@ export async function findNewestSnapshot(
 }
 
 /**
- * The newest .snap file that is sound and that `usable` accepts (etcd: whose position is among
- * the valid snapshot records of the log). Damaged ones are renamed to `.snap.broken`.
+ * Returns the newest intact .snap file that `isUsable` accepts (etcd requires its position to match
+ * a valid snapshot record in the WAL). Damaged files are renamed to `.snap.broken`.
  */
 export async function readNewestSnapFile(
   dir: string,
@@ -134,7 +142,10 @@ export async function readNewestSnapFile(
   return undefined
 }
 
-/** Deletes all but the newest .snap files, and databases from a leader that they overtook. */
+/**
+ * Deletes all but the newest .snap files, and the databases received from a leader that are older
+ * than the newest .snap file.
+ */
 export async function purgeSnapFiles(dir: string, { files, log }: SnapOptions): Promise<void> {
   const names = await listSnapFiles(dir, files)
   const newestIndexHex = names.at(-1)?.slice(17, 33) ?? ''
@@ -149,7 +160,10 @@ export async function purgeSnapFiles(dir: string, { files, log }: SnapOptions): 
   await files.syncDir(dir)
 }
 
-/** Oldest first: their names have one length, so byte order is the order of term and index. */
+/**
+ * Lists the .snap files, oldest first. The names have a fixed length, so byte order sorts them by
+ * term and index.
+ */
 async function listSnapFiles(dir: string, files: Files): Promise<string[]> {
   const names = await files.list(dir)
   return names.filter((name) => /^[0-9a-f]{16}-[0-9a-f]{16}\.snap$/.test(name))
@@ -166,7 +180,10 @@ function encodeSnapshot(snapshot: Snapshot): Buffer {
   )
 }
 
-/** Throws CorruptionError unless all of it checks. `file` is for the message. */
+/**
+ * Decodes and verifies the contents of a .snap file. `file` is used only in error messages.
+ * @throws CorruptionError if any check fails.
+ */
 export function decodeSnapFile(file: string, content: Buffer): SnapFile {
   const corruptionError = (expected: string, found: string, cause?: unknown) =>
     new CorruptionError('snapshot file', { file, offset: 0, expected, found }, cause)
@@ -180,7 +197,10 @@ export function decodeSnapFile(file: string, content: Buffer): SnapFile {
   return decodeOrThrow(() => fromRaftSnapshot(Snapshot.decode(data)), corruptionError)
 }
 
-/** What a snapshot of raft says of the cluster. @throws Error when it is none of etcd's */
+/**
+ * Extracts the position and the cluster membership from a Raft snapshot message.
+ * @throws Error if it is not an etcd snapshot.
+ */
 export function fromRaftSnapshot({ data: text, metadata }: Snapshot): SnapFile {
   const confState = metadata?.conf_state
   if (metadata === undefined || confState === undefined) {
@@ -202,7 +222,10 @@ function decodeOrThrow<T>(
   }
 }
 
-/** Only what etcd reads back; a list of events that does not fit its capacity would crash it. */
+/**
+ * Encodes the v2 store as JSON, with only the fields that etcd reads back. An event history that
+ * does not match its declared capacity would crash etcd.
+ */
 function encodeTree({ members, removed, version }: SnapTree, index: number): string {
   const memberNodes = members.map(
     (member): NamedNode => [formatMemberHex(member.id), memberNode(member)],
@@ -249,7 +272,7 @@ function memberNode({ peerUrls, isLearner, attributes }: SnapMember): NodeEncode
   return (nodePath) => dirNode(nodePath, children)
 }
 
-/** The JSON of a node that stands at a path. */
+/** A function that returns the JSON of a v2 store node, given the node's path. */
 type NodeEncoder = (path: string) => string
 type NamedNode = readonly [name: string, node: NodeEncoder]
 

@@ -1,6 +1,6 @@
-// storage-version.ts: which version of etcd the contents of a database are for. Since 3.6 the
-// database says it; before there was no such field. An older etcd does not open a newer one, as it
-// could misread what it does not know.
+// This module checks a database's storage version, which is the etcd version that its contents are
+// written for. Databases have recorded it since etcd 3.6. An older etcd refuses to open a newer
+// database, because it could misinterpret data that it does not support.
 
 import type { Files } from '../platform/files.js'
 import { clusterVersion } from '../protocol/etcd/version.js'
@@ -13,25 +13,34 @@ export interface Version {
   minor: number
 }
 
-/** Major and minor of 3.7.0 and the like; undefined for another text. */
+/**
+ * Parses the major and minor parts of a version such as 3.7.0. Returns undefined for any other
+ * text.
+ */
 export function parseVersion(text: string): Version | undefined {
   const [, major, minor] = /^(\d+)\.(\d+)\.\d+$/.exec(text) ?? []
   return major === undefined ? undefined : { major: Number(major), minor: Number(minor) }
 }
 
-/** The newest whose storage this build knows. */
+/** The newest storage version that this build supports. */
 export const supportedStorageVersion: Version = parseVersion(clusterVersion) ?? {
   major: 3,
   minor: 0,
 }
 
-/** Undefined: it notes none, as up to 3.5. */
+/**
+ * Returns the storage version of the database, or undefined if it records none, as in etcd up to
+ * 3.5.
+ */
 export async function readStorageVersion(database: Database): Promise<Version | undefined> {
   const text = await database.get('meta', metaKey.storageVersion)
   return text === undefined ? undefined : parseVersion(text.toString())
 }
 
-/** Why this build does not know storage of the version, in etcd's words; undefined: it does. */
+/**
+ * Returns etcd's error message if this build does not support the storage version, and undefined if
+ * it does.
+ */
 export function unsupportedStorageReason({ major, minor }: Version): string | undefined {
   if (major !== supportedStorageVersion.major)
     return 'changing major storage version is not supported'
@@ -40,7 +49,10 @@ export function unsupportedStorageReason({ major, minor }: Version): string | un
     : `version "${major}.${minor}.0" is not supported`
 }
 
-/** @throws DataDirError for the database of a newer etcd */
+/**
+ * Checks that this build supports the storage version of the database in `file`.
+ * @throws DataDirError if a newer etcd wrote the database.
+ */
 export async function checkStorageVersion(file: string, files: Files): Promise<void> {
   await using database = await openDatabase(file, { files })
   const version = await readStorageVersion(database)

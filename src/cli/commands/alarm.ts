@@ -1,4 +1,4 @@
-// alarm list, alarm disarm: what the members raised an alarm about, and the end of it.
+// `alarm list` and `alarm disarm` show and clear the alarms that members have raised.
 import type { AlarmMember, AlarmRequest } from '../../protocol/etcd/gen/rpc.js'
 import { defineGroup, subcommand, UsageError } from '../framework/command.js'
 
@@ -25,7 +25,7 @@ export const alarmCommand = defineGroup({
   }),
   disarm: subcommand('Disarms all alarms', {
     options: noArguments('disarm'),
-    /** Disarms each alarm that is raised now; prints those that were. */
+    /** Disarms every active alarm and prints those that were disarmed. */
     async run(ctx) {
       const budget = ctx.commandBudget()
       const { maintenance } = await ctx.connect()

@@ -1,4 +1,4 @@
-// auth enable|disable|status|can-i|who-can: whether the cluster asks who its clients are.
+// `auth enable|disable|status|can-i|who-can` controls authentication and queries permissions.
 
 import type { CallOptions } from '../../connection/calls.js'
 import type { Connection } from '../../connection/connect.js'
@@ -15,13 +15,16 @@ function noArguments(commandName: string) {
   }
 }
 
-/** The role may be there although the user does not have it; etcdctl gives up then. */
+/**
+ * Creates the root role if necessary and grants it to root. etcdctl fails if the role exists but is
+ * not granted.
+ */
 async function grantRootRole(auth: Connection['auth'], budget: () => CallOptions): Promise<void> {
   await succeeds('roleAlreadyExist', () => auth.roleAdd({ name: 'root' }, budget()))
   await auth.userGrantRole({ user: 'root', role: 'root' }, budget())
 }
 
-/** False when the call failed for that reason; any other failure is thrown. */
+/** Returns whether `call` succeeds, or false if it fails with `code`. Other errors are rethrown. */
 async function succeeds(code: EtcdError['code'], call: () => Promise<unknown>): Promise<boolean> {
   try {
     await call()
@@ -49,7 +52,10 @@ export const authCommand = defineGroup({
   }),
   enable: subcommand('Requires a user for every request, with the permissions of its roles', {
     options: noArguments('enable'),
-    /** A root user without the root role gets it: nobody could disable authentication again. */
+    /**
+     * Grants the root role to the root user if it is missing, because authentication could not be
+     * disabled again without it.
+     */
     async run(ctx) {
       await requireSingleCluster(ctx)
       const budget = ctx.commandBudget()

@@ -1,5 +1,5 @@
-// backup follow|status|verify|prune: a backup that keeps every change of a cluster. How its files
-// belong together is in src/data/backup/; here is what a person types and reads.
+// `backup follow|status|verify|prune` manages a continuous backup, which records every change to a
+// cluster. This module contains only the command-line interface, not the backup format.
 
 import { pause } from '../../connection/retry.js'
 import { readChain } from '../../data/backup/chain.js'
@@ -52,8 +52,8 @@ export const backupCommand = defineGroup({
         .option('--live', 'also compare it with the hash of the running cluster', false),
     options: ({ live }, args) => ({ folder: requireFolderArg(args, 'verify'), isLive: live }),
     /**
-     * Reads all of a backup and makes each of its snapshots again from the one before. With --live
-     * it is compared with the running cluster, too.
+     * Reads the whole backup and rebuilds each snapshot from the previous one. With --live, also
+     * compares the backup with the running cluster.
      */
     async run(ctx, options) {
       const { folder, isLive } = options
@@ -92,7 +92,7 @@ export const backupCommand = defineGroup({
       if (keepMs < 0) throw new UsageError('--keep-for cannot be negative')
       return { folder, keepMs, isDry: isDryRun }
     },
-    /** Removes whole snapshots with the changes up to the next one. */
+    /** Removes old snapshots, each together with the changes up to the next snapshot. */
     async run(ctx, options) {
       const { folder, keepMs, isDry: isDryRun } = options
       const store = await openBackupStore(ctx, folder)
@@ -102,7 +102,8 @@ export const backupCommand = defineGroup({
         time,
         verification: await readVerification(store),
       })
-      // The oldest first: whatever ends this, the rest is a backup.
+      // Remove the oldest files first, so that what remains after an interruption is still a valid
+      // backup.
       for (const { name, size } of expiredFiles) {
         await ctx.write(`${name} ${humanSize(size)}\n`)
         if (!isDryRun) await store.remove(name)

@@ -1,5 +1,5 @@
-// browse [key|prefix]: keys, their values and their past on one screen of the terminal, to look at,
-// to change and to put back. Every change is shown before it is made, and can be undone.
+// `browse [key|prefix]` opens the terminal UI for viewing, editing and restoring keys and their
+// history. Every change is previewed first and can be undone.
 
 import { pause } from '../../connection/retry.js'
 import {
@@ -32,7 +32,7 @@ export const browseCommand = defineCommand({
       throw new CommandError(message, { exitCode: 1 })
     }
     ctx.catchInterrupts()
-    // What is said meanwhile, as how to undo a change, is there when the screen is gone.
+    // Hold warnings, such as the undo command, and print them after the terminal UI has closed.
     const deferredWarnings = new Set<string>()
     const quietCtx: CommandContext = Object.create(ctx, {
       warn: { value: (text: string): void => void deferredWarnings.add(text) },
@@ -71,12 +71,12 @@ export const browseCommand = defineCommand({
   },
 })
 
-/** Longer than it takes a process to stop. */
+/** A delay that is longer than the system needs to suspend the process. */
 const suspendDelayMs = 100
 
 /**
- * Stops all that runs in front of the terminal, as Ctrl-Z does when the terminal sees it. Where no
- * shell could continue it, as in `ssh -t HOST tsctl browse`, the system stops nothing.
+ * Suspends the foreground process group, as Ctrl-Z does outside raw mode. If no shell could resume
+ * it, as in `ssh -t HOST tsctl browse`, the system ignores the signal.
  */
 async function suspendProcess(clock: CommandContext['clock']): Promise<void> {
   process.kill(0, 'SIGTSTP')

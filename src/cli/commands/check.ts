@@ -1,4 +1,4 @@
-// check perf, check datascale: puts a cluster under load and judges how it does.
+// `check perf` and `check datascale` run load tests against a cluster and evaluate the results.
 import { defineGroup, subcommand, UsageError } from '../framework/command.js'
 import type { ArgsDeclaration, FlagsOf } from '../framework/parse.js'
 import { type DatascaleOptions, runDatascale } from './check/datascale.js'
@@ -43,7 +43,7 @@ const declareCheckFlags = (prefix: string) => (command: ArgsDeclaration) =>
     .option('--auto-compact', 'compact the history of these keys afterwards', false)
     .option('--auto-defrag', 'defragment the endpoints afterwards', false)
 
-/** Which of the loads is meant; further words are let pass, as etcdctl does. */
+/** Returns the load that --load selects. As in etcdctl, extra positional arguments are ignored. */
 function selectLoad<L>(loads: Readonly<Record<LoadName, L>>, text: string): L {
   const name = loadNames.get(text)
   if (name === undefined) throw new UsageError(`unknown load option ${text}`, 4)

@@ -1,4 +1,4 @@
-// compaction <revision>: forgets what keys were before a revision.
+// `compaction <revision>` discards the history of all keys before a revision.
 
 import type { KvClient } from '../../connection/codecs.js'
 import { argToBytes, type CommandContext, defineCommand, UsageError } from '../framework/command.js'
@@ -7,7 +7,9 @@ import { requireSingleCluster } from '../framework/single-cluster.js'
 
 export interface CompactionOptions {
   revision: bigint
-  /** How many revisions before the newest are kept, instead of a revision. */
+  /**
+   * The number of revisions to keep before the current one. If it is set, `revision` is ignored.
+   */
   keep?: bigint
   physical: boolean
 }
@@ -50,7 +52,10 @@ export function compactionOptions(
   }
 }
 
-/** The revision to compact, after saying so; undefined when there is nothing to do. */
+/**
+ * Computes and reports the compaction revision for --keep. Returns undefined if there is nothing to
+ * compact.
+ */
 async function revisionForKeep(
   ctx: CommandContext,
   kv: KvClient,

@@ -1,5 +1,5 @@
-// completion bash|zsh|fish|powershell: a script for the shell. While a person types, it asks what
-// there is to offer: completion offers -- get --context prod '/ap*'
+// `completion bash|zsh|fish|powershell` prints a shell completion script. The script gets its
+// candidates from a hidden form of this command: `completion offers -- get --context prod '/ap*'`.
 
 import { defineCommand, goQuote } from '../framework/command.js'
 import { shellNames } from '../framework/completion-candidates.js'

@@ -1,4 +1,5 @@
-// context set|use|list|show|remove|import: clusters by name, see command-line/contexts/.
+// `context set|use|list|show|remove|import` manages contexts, which are cluster configurations
+// saved under a name.
 import path from 'node:path'
 import { parseS3Location } from '../../data/s3/location.js'
 import { type CommandContext, defineGroup, subcommand, UsageError } from '../framework/command.js'
@@ -55,7 +56,7 @@ function toStoredFields({
     ...(protect !== undefined && { protect: protect.length > 0 ? protect : undefined }),
     ...(passwordCommand !== undefined && { passwordCommand: passwordCommand || undefined }),
     ...(backup !== undefined && { backup: backup === '' ? undefined : absoluteLocation(backup) }),
-    // One of the two would never be asked for.
+    // Remove a stored password, because the password command would otherwise never run.
     ...(passwordCommand && { password: undefined }),
   }
 }
@@ -63,7 +64,10 @@ function toStoredFields({
 const absoluteLocation = (location: string): string =>
   parseS3Location(location) === undefined ? path.resolve(location) : location
 
-/** `--from` takes names, too, so they must not look like a revision, a file or an endpoint. */
+/**
+ * Validates the name of a new context. `--from` accepts context names, so a name must not look like
+ * a revision, a path or an endpoint.
+ */
 function parseNewContextName([name, ...rest]: readonly string[]): string {
   if (name === undefined || rest.length > 0) throw new UsageError('a context needs one name')
   if (/^[\p{L}\p{N}_][\p{L}\p{N}_.-]*$/u.test(name) && !/^\d+$/.test(name)) return name
@@ -152,7 +156,7 @@ interface ShowOptions {
 interface ShowRow {
   setting: string
   value: string
-  /** Where it comes from, with --effective. */
+  /** The origin of the value. It is set only with --effective. */
   source?: string
 }
 
@@ -200,7 +204,7 @@ async function runShow(ctx: CommandContext, { name, isEffective }: ShowOptions):
 function contextOnlyRows({ guard, passwordCommand, backup }: ReturnType<Contexts['context']>) {
   const protectedPrefixes = (guard?.protected ?? []).map(({ prefix }) => prefix)
   return [
-    // It may be `echo secret`.
+    // Mask the command, because it may be `echo secret`.
     ...(passwordCommand === undefined ? [] : [{ setting: 'password-command', value: '***' }]),
     ...(backup === undefined
       ? []
@@ -327,7 +331,8 @@ export const contextCommand = defineGroup({
           'context import reads the files of kubeadm: context import kubeadm [DIR]',
         )
       }
-      // Kubernetes does not survive what a careless `del` does there.
+      // Protect /registry/ by default, because a careless `del` there destroys the Kubernetes
+      // cluster.
       const fields = { protect: ['/registry/'], ...toStoredFields(flags) }
       return { name: parseNewContextName([name]), folder, fields }
     },

@@ -1,4 +1,4 @@
-// copy <prefix> <new-prefix>: copies keys within a cluster or into another one.
+// `copy <prefix> <new-prefix>` copies keys within a cluster or to another cluster.
 
 import {
   coveredDirectory,
@@ -63,7 +63,7 @@ export const copyCommand = defineCommand({
       prefix: destinationPrefix(source.prefix, argToBytes(newPrefix), separator),
       separator,
     }
-    // Files stay as they are, whatever is written.
+    // The prefixes may overlap if the source is a file, because writes do not change it.
     const isSameCluster = to === undefined && from?.kind !== 'path'
     if (isSameCluster && (prefix === newPrefix || (prune && areNested(prefix, newPrefix)))) {
       throw new UsageError('the prefixes overlap: the copy would change what is copied')
@@ -104,7 +104,10 @@ export const copyCommand = defineCommand({
 const areNested = (first: string, second: string): boolean =>
   first.startsWith(second) || second.startsWith(first)
 
-/** Of keys that an export says nothing about, those at the destination stay as they are. */
+/**
+ * Narrows both prefixes to the keys that the source covers. If it is a partial export, destination
+ * keys outside it are left unchanged.
+ */
 function narrowToSource(
   origin: Source,
   { source, destination }: Pick<CopyOptions, 'source' | 'destination'>,

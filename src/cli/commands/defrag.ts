@@ -1,6 +1,6 @@
-// defrag: makes the database file of each endpoint as small as its contents. The member answers
-// nobody else meanwhile, so endpoints take their turns. With --data-dir it is the file of a member
-// that does not run.
+// `defrag` shrinks the database file of each endpoint to the size of its contents. A member serves
+// no other requests meanwhile, so endpoints are processed one at a time. With --data-dir, it
+// defragments the file of a stopped member.
 import { formatGoDuration } from '../../protocol/etcd/duration.js'
 import { CommandError, defineCommand, UsageError } from '../framework/command.js'
 import {

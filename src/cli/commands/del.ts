@@ -1,5 +1,5 @@
-// del <key> [range_end]: deletes one key, or a range of keys. Two positionals are easily two keys
-// in the mind of the writer, so a range that is not confirmed by --range waits for two seconds.
+// `del <key> [range_end]` deletes a key or a range of keys. Two arguments are easily mistaken for
+// two keys, so a range without --range is deleted only after a warning and a two-second delay.
 
 import type { KeyRange } from '../../connection/key-range.js'
 import {
@@ -17,11 +17,11 @@ export type DelFlags = FlagsOf<typeof declareArgs>
 export interface DelOptions {
   range: KeyRange
   prevKv: boolean
-  /** Print the keys, and leave them. */
+  /** Whether to print the keys instead of deleting them. */
   isDryRun: boolean
-  /** A person was asked already. */
+  /** Whether --yes was given, which skips the confirmation prompt. */
   isConfirmed: boolean
-  /** What to say before waiting; undefined: go ahead. */
+  /** The warning to print before the delay, or undefined to delete without a delay. */
   warning: string | undefined
 }
 
@@ -48,14 +48,14 @@ export const delCommand = defineCommand({
     const { kv } = await ctx.connect()
     const response = await kv.deleteRange({ ...range, prev_kv: prevKv }, budget())
     await ctx.print({ kind: 'del', response })
-    // Once they are gone from the screen, too, nobody remembers how it was done.
+    // Print the undo command now, while it is still known what was deleted.
     if (ctx.isInteractive && ctx.program === 'tsctl' && Number(response.deleted) > 1) {
       await (await import('./del/many-keys.js')).printUndoCommand(ctx, range, response)
     }
   },
 })
 
-/** Time to think about a range that is to be deleted. */
+/** The time that the user has to cancel a range deletion. */
 const delayMs = 2000
 
 export function delOptions(flags: DelFlags, args: readonly string[]): DelOptions {
@@ -77,7 +77,7 @@ const rangeWarning = (key: string, end: string): string =>
   'Please interrupt the command within next 2 seconds to cancel. ' +
   'You can provide `--range` flag to avoid the delay.\n'
 
-/** Says what is doubtful about the options, and waits. */
+/** Prints the range warning, if there is one, and waits so that the user can cancel. */
 export async function warnAndDelay(
   ctx: Pick<CommandContext, 'warn' | 'clock'>,
   { warning }: DelOptions,

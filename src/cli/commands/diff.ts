@@ -1,5 +1,5 @@
-// diff [prefix] [other]: what differs between two sources: the cluster now and an older revision, a
-// backup, another cluster, or any two of them; or between the keys below two prefixes.
+// `diff [prefix] [other-prefix]` compares two sources of keys, such as the current cluster, an
+// older revision, a backup or another cluster. It can also compare the keys under two prefixes.
 
 import { compareSources, type Difference } from '../../data/keyspace/compare.js'
 import {
@@ -25,12 +25,12 @@ import type { ValueChange, ValueDiff } from '../output/value-diff.js'
 
 export interface DiffOptions extends DecodeOptions {
   directory: KeyDirectory
-  /** Where the keys were, if not there. */
+  /** The prefix on the old side, if it differs from `directory`. */
   before?: KeyDirectory
   from: SourceSpec | undefined
   to: SourceSpec | undefined
   keysOnly: boolean
-  /** A difference ends the command with exit code 7. */
+  /** Whether to exit with code 7 if there is a difference. */
   failsOnDifference: boolean
 }
 
@@ -101,7 +101,10 @@ export const diffCommand = defineCommand({
   },
 })
 
-/** `/app` is that key, too; in `/app/` it is not, and then in neither. */
+/**
+ * Returns the two prefixes to compare. `/app` includes the key `/app` itself and `/app/` does not;
+ * if either prefix excludes that key, both do.
+ */
 function prefixPair(
   before: KeyDirectory,
   prefix: Buffer,
@@ -120,7 +123,10 @@ function prefixPair(
 
 const changeNames = { '+': 'added', '-': 'removed', '~': 'changed' }
 
-/** Both under the names of the newer side. An export says nothing about other keys. */
+/**
+ * Returns the two sources, with the old side's keys moved to the new side's prefix, and the prefix
+ * that both cover. An export may cover only part of the requested prefix.
+ */
 function alignSources(
   { before, after }: { before: Source; after: Source },
   { directory, before: oldDirectory = directory }: DiffOptions,

@@ -1,7 +1,7 @@
-// doctor: why does it not work? Follows a call step by step, from the name of the endpoint to what
-// the cluster keeps, and says what it saw at each; what is wrong with its cause and what helps. It
-// changes nothing. With --from it looks at files, which nobody has to serve, or at the objects that
-// a cluster stores.
+// `doctor` diagnoses connection and cluster problems without changing anything. It checks each step
+// of a request, from resolving the endpoint's name to the cluster's stored history, and reports the
+// cause and remedy of each problem. With --from, it checks files without a server, or the
+// Kubernetes objects in a cluster.
 
 import { detectMixedClusters } from '../../connection/diagnosis/cluster-view.js'
 import { diagnosisSteps } from '../../connection/diagnosis/diagnosis.js'
@@ -22,7 +22,7 @@ import { type Finding, okFileFinding, problemFinding } from './doctor/finding.js
 import { checkMember, upgradeAdvice } from './doctor/member.js'
 import { checkStoredTypes } from './doctor/stored-types.js'
 
-/** A finding about either. */
+/** The fields that `Finding` and `FileFinding` have in common, as they are printed. */
 type FindingRow = Pick<Finding, 'result' | 'seen'> & {
   readonly step: string
   readonly endpoint?: string
@@ -81,7 +81,10 @@ export const doctorCommand = defineCommand({
   },
 })
 
-/** Of each question. All endpoints are asked at once, so a dead one takes no longer than this. */
+/**
+ * The default timeout of each request. Endpoints are checked in parallel, so a dead one adds at
+ * most this delay.
+ */
 const defaultTimeoutMs = 1000
 
 async function checkSource(ctx: CommandContext, from: string): Promise<readonly FindingRow[]> {
@@ -97,6 +100,7 @@ const resultLabels = { ok: 'ok', warning: 'warning', failure: 'FAILURE' }
 const formatCount = (count: number, noun: string): string =>
   count === 0 ? '' : `${count} ${noun}${count === 1 ? '' : 's'}`
 
+/** Runs all endpoint, cluster and member checks, and returns the findings in step order. */
 export async function runAllChecks(
   ctx: CommandContext,
   timeoutMs = defaultTimeoutMs,
@@ -109,11 +113,11 @@ export async function runAllChecks(
   const reachedReports = reports.filter(({ isReached }) => isReached)
   const endpointFindings = reports.flatMap(({ findings }) => findings)
   if (reachedReports.length === 0) return sortByStep(endpointFindings)
-  // What follows is about one cluster.
+  // The remaining checks assume that all endpoints belong to one cluster.
   const clusterMismatch = detectMixedClusters(reports.map(({ view }) => view))
   if (clusterMismatch !== undefined)
     return sortByStep([...endpointFindings, problemFinding(clusterMismatch)])
-  // Commands go to the endpoints that answer.
+  // Commands fail over to the endpoints that work, so a failing endpoint is only a warning.
   const downgradedFindings = endpointFindings.map((finding) =>
     finding.result === 'failure' ? { ...finding, result: 'warning' as const } : finding,
   )

@@ -1,16 +1,17 @@
-// downgrade validate|enable|cancel: prepares a cluster for members of an older version.
+// `downgrade validate|enable|cancel` prepares a cluster for members of an older version.
 import { DowngradeRequest_DowngradeAction as Action } from '../../protocol/etcd/gen/rpc.js'
 import { type CommandContext, defineGroup, subcommand, UsageError } from '../framework/command.js'
 import { requireUtf8 } from '../framework/text-argument.js'
 
 export interface DowngradeOptions {
   action: 'validate' | 'enable' | 'cancel'
-  /** X.Y or X.Y.Z, for the server to judge; empty for cancel. */
+  /** The target version, X.Y or X.Y.Z, which the server validates. It is empty for `cancel`. */
   version: string
 }
 
 const actions = { validate: Action.VALIDATE, enable: Action.ENABLE, cancel: Action.CANCEL }
 
+/** Returns the `options` function of a subcommand that takes a target version. */
 export function targetOptions(action: 'validate' | 'enable') {
   return (_flags: unknown, args: readonly string[]): DowngradeOptions => {
     const [version, ...rest] = args

@@ -1,5 +1,5 @@
-// du [prefix]: what the names one level below a prefix take, the largest first. Of a file it also
-// says what old revisions take, which is what a compaction would free.
+// `du [prefix]` prints the space used by each entry directly under a prefix, largest first. For a
+// file, it also prints the space used by old revisions, which a compaction would free.
 
 import { type EntryUsage, measureDirectory } from '../../data/keyspace/directory-usage.js'
 import { argToBytes, defineCommand, UsageError } from '../framework/command.js'

@@ -1,5 +1,5 @@
-// edit <key>: opens a value in the editor that the user has chosen, and stores what comes back,
-// unless somebody else changed the key meanwhile. An edit that cannot be stored stays in its file.
+// `edit <key>` opens a value in the user's editor and stores the result, unless the key was
+// modified concurrently. An edit that cannot be stored is kept in its temporary file.
 import { isUtf8 } from 'node:buffer'
 import { describeChildFailure, startChild } from '../framework/child-process.js'
 import {
@@ -67,7 +67,10 @@ export const editCommand = defineCommand({
   },
 })
 
-/** Hands on what the editor made of a value. If that fails, the edit is kept in its file. */
+/**
+ * Opens a value in the editor and passes the result to `save`. If that fails, the edit is kept in
+ * its temporary file.
+ */
 export async function editValue<T>(
   ctx: CommandContext,
   { key, value, isDecoded }: { key: Buffer; value: Buffer; isDecoded: boolean },
@@ -82,7 +85,7 @@ export async function editValue<T>(
   try {
     const text = await editUntilValid(ctx, draft, syntax)
     const newValue = layout === undefined ? text : Buffer.from(layout.toStoredText(text.toString()))
-    // What is kept is then what `tsctl put` would store.
+    // Update the file, so that if it is kept, it holds exactly what `tsctl put` should store.
     if (!newValue.equals(value)) await draft.write(newValue)
     result = await save(newValue)
   } catch (error) {
@@ -94,7 +97,7 @@ export async function editValue<T>(
   return result
 }
 
-/** Nobody edits anything sooner. */
+/** An editor that exits faster than this has probably detached into its own window. */
 const editDurationMsMin = 1000
 
 const waitHint =
@@ -103,7 +106,10 @@ const waitHint =
 
 const generalFailure = { exitCode: 1 } as const
 
-/** An editor would damage other bytes, and Kubernetes checks and converts what it stores. */
+/**
+ * Throws for binary values, which an editor would corrupt, and for Kubernetes objects, which the
+ * API server must validate and convert.
+ */
 function requireEditable({ key, value }: { key: Buffer; value: Buffer }): void {
   const kubectlCommand = kubectlEditHint({ key, value })
   if (kubectlCommand !== undefined) {
@@ -118,7 +124,9 @@ function requireEditable({ key, value }: { key: Buffer; value: Buffer }): void {
   throw new CommandError(`the value of ${displayText(key)} is not text; ${hint}`, generalFailure)
 }
 
-/** Until the value is in its notation again, or the user has had enough. */
+/**
+ * Runs the editor until the value has valid syntax, and throws if the user declines to try again.
+ */
 async function editUntilValid(ctx: CommandContext, draft: Draft, syntax: ValueSyntax | undefined) {
   const editor = editorCommand(ctx)
   for (;;) {
@@ -136,8 +144,8 @@ async function editUntilValid(ctx: CommandContext, draft: Draft, syntax: ValueSy
 }
 
 /**
- * The editor that the user has chosen, as a line for the shell without the file: VISUAL and EDITOR
- * hold what one would type there (`code --wait`, `"/opt/my editor/bin/ed" -n`).
+ * Returns the user's editor as a shell command without the file name. VISUAL and EDITOR may contain
+ * arguments and quotes: `code --wait`, `"/opt/my editor/bin/ed" -n`.
  */
 function editorCommand({
   env,
@@ -166,7 +174,8 @@ async function runEditor(
     stdin: 'inherit',
     shell: true,
   })
-  // A Ctrl-C is a key like others for most editors, and they get it without us.
+  // Do not forward SIGINT: the editor receives Ctrl-C directly, and most editors treat it as an
+  // ordinary key.
   const stopCatching = onInterrupt((signal) => {
     if (signal === 'SIGTERM') child.kill(signal)
   })

@@ -1,6 +1,6 @@
-// elect <election-name> [proposal]: stands for an election and leads until a signal comes, or
-// (-l) tells who leads. The candidate's key is bound to a lease that is kept alive meanwhile, and
-// its value is the proposal; etcdctl and Go programs can stand for the same election.
+// `elect <election-name> [proposal]` campaigns in an election and remains leader until it receives
+// a signal; with -l, it prints each leader instead. The candidate's key holds the proposal and is
+// attached to a lease that is kept alive. The election is compatible with etcdctl and Go clients.
 
 import {
   type Candidacy,
@@ -25,7 +25,7 @@ import { scheduleWaitingNotice } from '../framework/waiting-notice.js'
 
 export interface ElectOptions {
   name: string
-  /** Undefined: listen. */
+  /** The value to campaign with, or undefined to only observe the election. */
   proposal: string | undefined
 }
 
@@ -83,7 +83,7 @@ async function runCampaign(
     await waitForAbort(stopSignal)
   } catch (error) {
     if (session.lost.aborted) throw sessionExpired()
-    // What failed first is what the user is to hear; the lease takes the key away in any case.
+    // Report the original error. If resigning fails too, the key is deleted when the lease ends.
     await candidacy.resign(ctx.commandBudget()()).catch(() => undefined)
     throw error
   } finally {

@@ -1,4 +1,5 @@
-// endpoint health|status|hashkv: questions to each endpoint by itself, answered in one table.
+// `endpoint health|status|hashkv` queries each endpoint individually and prints the results
+// together.
 
 import type { Connection } from '../../connection/connect.js'
 import { ConnectionError } from '../../connection/errors.js'
@@ -27,7 +28,7 @@ export interface EndpointOptions {
   cluster: boolean
 }
 
-/** --cluster is the one flag that has a variable without being global. */
+/** Reads --cluster, the only non-global flag that has an environment variable. */
 function endpointOptions({ explicitFlags, values, env }: CommandLine): EndpointOptions {
   const flagValue = explicitFlags.has('cluster') ? values.cluster : undefined
   return {
@@ -44,7 +45,8 @@ async function checkHealth(
   try {
     connection = await ctx.connect({ endpoints: [endpoint] })
   } catch (error) {
-    // Only what this endpoint may have said; words that make no sense are not about its health.
+    // Only connection errors indicate an unhealthy endpoint. Usage errors (exit code 128) end the
+    // command.
     if (!(error instanceof ConnectionError) || error.exitCode === 128) throw error
     onFailure(error)
     return { endpoint, health: false, tookNs: undefined, error: error.message }
@@ -61,13 +63,14 @@ async function checkHealth(
 
 type Budget = () => { deadlineMs: number }
 
-/** Why no read can be agreed upon; undefined when one was. */
+/** Performs a linearizable read and returns its error, or undefined if it succeeded. */
 async function probeRead({ kv }: Connection, budget: Budget): Promise<unknown> {
   try {
     await kv.range({ key: Buffer.from('health') }, budget())
     return undefined
   } catch (error) {
-    // To refuse the read, the members must have agreed on who may read.
+    // "Permission denied" counts as healthy, because the request went through consensus before it
+    // was rejected.
     const isPermissionDenied = error instanceof EtcdError && error.code === 'permissionDenied'
     return isPermissionDenied ? undefined : error
   }
@@ -94,7 +97,10 @@ interface EndpointQuery<T> {
   send(connection: Connection, budget: Budget): Promise<T>
 }
 
-/** One endpoint after the other. One that fails is told about at once, and does not end it. */
+/**
+ * Sends a request to each endpoint in turn. A failure is reported immediately and does not stop the
+ * loop.
+ */
 async function queryEachEndpoint<T>(
   ctx: CommandContext,
   options: EndpointOptions,
@@ -137,7 +143,7 @@ export const endpointCommand = defineGroup(
       async run(ctx, options) {
         if (options.isLocal) return (await import('./endpoint/local-health.js')).runLocalHealth(ctx)
         const endpoints = await listEndpoints(ctx, options)
-        const rows: EndpointHealth[] = [] // in the order in which the answers come
+        const rows: EndpointHealth[] = [] // in order of completion
         const failures: unknown[] = []
         await Promise.all(
           endpoints.map(async (endpoint) =>

@@ -1,5 +1,5 @@
-// env <prefix> -- command args...: runs a command with the keys below a prefix as its variables,
-// and ends as the command ends.
+// `env <prefix> -- command args...` runs a command with the keys under a prefix as environment
+// variables, and exits with the command's exit code.
 
 import { readEnvVariables } from '../../data/keyspace/env-variables.js'
 import { coveredDirectory } from '../../data/keyspace/key-directory.js'
@@ -29,7 +29,7 @@ export const envCommand = defineCommand({
     const variables = await withSource(ctx, from, async (source) => {
       const keyVariables = await readEnvVariables(source, coveredDirectory(source, directory))
       if (keyVariables.size > 0) return keyVariables
-      // A program without its settings is not what anybody wants to start.
+      // Fail rather than start the program without its configuration.
       const quotedPrefix = JSON.stringify(`${directory.prefix}`)
       throw new CommandError(`no keys at or below ${quotedPrefix} in ${source.name}`, {
         exitCode: 1,

@@ -1,4 +1,5 @@
-// etcdutl-table.ts: the commands under the name etcdutl: those that need no server.
+// This module lists the commands that are available when the CLI is invoked as etcdutl. None of
+// them needs a server.
 import { type CommandEntry, helpSections } from '../framework/resolve-command.js'
 
 const [, , maintenance, , , utility] = helpSections

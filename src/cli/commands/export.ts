@@ -1,7 +1,6 @@
-// export [prefix]: every key of a source as lines of JSON or as YAML, for people, version control
-// and `import`. It ends with a line that says so: a file without it is not complete. With --to-dir
-// each key gets a file of its own, with --manifest objects of Kubernetes are written for kubectl,
-// and `--format env` is a file of variables.
+// `export [prefix]` writes keys as JSON lines or YAML, for reading, version control and `import`. A
+// final line marks the export as complete. --to-dir writes one file per key, --manifest writes
+// Kubernetes objects for kubectl, and `--format env` writes environment variables.
 
 import type { KeyRange } from '../../connection/key-range.js'
 import {
@@ -61,7 +60,8 @@ export const exportCommand = defineCommand({
   async run(ctx, options) {
     const { from, to } = options
     await withSource(ctx, from, async (source) => {
-      // What it says of itself must hold, also when it was made of another export.
+      // The header must name only the prefix that the source covers, because the source may itself
+      // be a partial export.
       const directory = coveredDirectory(source, options.level)
       if ('manifest' in to) {
         const { exportManifests } = await import('./export/manifest.js')
@@ -77,7 +77,8 @@ export const exportCommand = defineCommand({
         )
       }
       const ranges = directoryRanges(directory)
-      // First, because a user who may read these keys alone can ask nothing else for the revision.
+      // Count first, which also determines the revision: the user may not be allowed to read any
+      // other key.
       const count = (await source.counts(ranges)).reduce((sum, rangeCount) => sum + rangeCount, 0)
       const revision = await source.revision()
       const header: StoredExportHeader = {

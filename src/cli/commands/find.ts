@@ -1,5 +1,5 @@
-// find [prefix]: the keys at and below a prefix for which every condition holds. Values are only
-// read where a condition is about them.
+// `find [prefix]` prints the keys at and under a prefix that match all conditions. Values are read
+// only if they are needed.
 
 import { directoryRanges } from '../../data/keyspace/key-directory.js'
 import { globPattern, type Pattern, regexPattern } from '../../data/keyspace/pattern.js'
@@ -148,7 +148,9 @@ function parseSortOrder(text: string): SortOrder {
 
 const units: Readonly<Record<string, number>> = { '': 1, k: 1e3, m: 1e6, g: 1e9 }
 
-/** As sizes are printed: 10k is 10,000 bytes, 10Ki is 10,240. */
+/**
+ * Parses a size in bytes, with the units that the output uses: 10k is 10,000 and 10Ki is 10,240.
+ */
 export function parseSizeBytes(text: string): number {
   const [, digits, unit = '', binary] = /^(\d+(?:\.\d+)?)\s*([kmg]?)(i?)b?$/i.exec(text) ?? []
   if (digits === undefined) throw new ValueError('a size is a number, such as 500, 10k or 1M')
@@ -158,7 +160,7 @@ export function parseSizeBytes(text: string): number {
 
 const columns: readonly Column<FoundKey>[] = [
   { name: 'key', isLeftAligned: true, value: ({ key }) => key },
-  // An export has none.
+  // Keys from an export have no revisions or version.
   { name: 'createRevision', value: ({ createRevision }) => createRevision || undefined },
   { name: 'modRevision', value: ({ modRevision }) => modRevision || undefined },
   { name: 'version', value: ({ version }) => version || undefined },

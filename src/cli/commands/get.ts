@@ -1,6 +1,6 @@
-// get <key> [range_end]: prints one key, or a range of keys, of a server or of a snapshot file. The
-// answer of a server stays undecoded where the format can print it that way: a range of many keys
-// is then as fast as the network is.
+// `get <key> [range_end]` prints a key or a range of keys from a server or a snapshot file. The
+// response stays encoded if the output format can print it directly, so that large ranges are
+// limited only by the network.
 
 import type { CallOptions } from '../../connection/calls.js'
 import type { Connection } from '../../connection/connect.js'
@@ -25,9 +25,9 @@ export interface GetOptions {
   request: DeepPartial<RangeRequest>
   countOnly: boolean
   valuesOnly: boolean
-  /** Ask for the answer in pieces. */
+  /** Whether to request the response in chunks (--stream). */
   stream: boolean
-  /** The snapshot file to read instead of asking a server. */
+  /** The snapshot file or backup to read instead of a server. */
   snapshot: string | undefined
 }
 
@@ -90,7 +90,7 @@ export const getCommand = defineCommand({
     const printedNothing =
       isEmpty && ctx.program === 'tsctl' && /^(simple|table)$/.test(ctx.globals.writeOut)
     if (!printedNothing || ctx.stderr.isTTY !== true) return
-    // Nothing is what a script expects. A person may wonder.
+    // Scripts expect no output for an empty result, but on a terminal a notice avoids confusion.
     const { key = Buffer.alloc(0), range_end: end = Buffer.alloc(0) } = request
     const name = goQuote(String(key))
     ctx.warn(end.length === 0 ? `there is no key ${name}\n` : `no keys in the range from ${name}\n`)
@@ -104,7 +104,7 @@ export function getOptions(flags: GetFlags, args: readonly string[]): GetOptions
     throw new UsageError(message)
   }
   checkRangeFlags(flags)
-  decodeOptions(flags) // the format follows them
+  decodeOptions(flags) // only validates; the output format applies these flags
   if (flags.keysOnly && flags.countOnly) {
     const message = '`--keys-only` and `--count-only` cannot be set at the same time, choose one'
     throw new UsageError(message)
@@ -152,11 +152,11 @@ function sortFields({ order, sortBy }: GetFlags): Pick<RangeRequest, 'sort_order
   if (sortOrder === undefined) throw new UsageError(`bad sort order ${order}`, 4)
   const target = lookup(sortTargets, sortBy)
   if (target === undefined) throw new UsageError(`bad sort target ${sortBy}`, 4)
-  // Keys ascend by themselves: saying so would only make the server sort once more.
+  // Ascending key order is the default, and requesting it would only make the server sort again.
   return { sort_target: target, sort_order: target === 0 && sortOrder === 1 ? 0 : sortOrder }
 }
 
-/** By name, in any case of letters. */
+/** Looks up a name case-insensitively. */
 const lookup = <V>(values: ReadonlyMap<string, V>, name: string): V | undefined =>
   values.get(name.toUpperCase())
 
@@ -178,7 +178,7 @@ function checkRevisions(name: string, min: bigint, max: bigint): void {
   }
 }
 
-/** A revision that is not positive is none. */
+/** Formats a revision for the request, where 0 means unset. Negative values become 0. */
 const revisionOrZero = (revision: bigint): string => (revision > 0n ? String(revision) : '0')
 
 function hasKeyValues(message: Buffer): boolean {
@@ -190,7 +190,10 @@ function hasKeyValues(message: Buffer): boolean {
   return false
 }
 
-/** The answer, in one message or in many. Whether it can be printed is seen when it is there. */
+/**
+ * Yields the encoded response as one or more messages. The output format is validated only once a
+ * message has arrived.
+ */
 async function* responseMessages(ctx: CommandContext, options: GetOptions): AsyncGenerator<Buffer> {
   for await (const message of await fetchMessages(ctx, options)) {
     checkFormat(ctx, options)
@@ -220,8 +223,8 @@ async function fetchMessages(
 }
 
 /**
- * A stream has its header at the end. It is asked for beforehand, and the stream for the revision
- * that it names, so that the two belong together.
+ * Streams a range with the header first. RangeStream sends its header last, so this fetches a
+ * header beforehand and pins the stream to that header's revision.
  */
 async function* streamWithHeaderFirst(
   connection: Connection,
@@ -251,7 +254,10 @@ function withoutHeader(message: Buffer): Buffer {
   return firstField.tag === rangeTag.header ? message.subarray(firstField.to) : message
 }
 
-/** As late as in etcdctl: after the answer. */
+/**
+ * Checks that the flags suit the output format. As in etcdctl, this happens after the response has
+ * arrived.
+ */
 function checkFormat(ctx: CommandContext, { countOnly, valuesOnly }: GetOptions): void {
   const { writeOut } = ctx.globals
   if (countOnly && writeOut !== 'fields' && !isRowFormat(writeOut)) {

@@ -1,5 +1,5 @@
-// history <key|prefix/>: every change that is left of a key, or of all keys below a prefix, the
-// newest last. On a running cluster that is what was not compacted yet.
+// `history <key|prefix/>` prints every retained change to a key, or to all keys under a prefix,
+// oldest first. On a running cluster, these are the changes that have not been compacted.
 
 import { prefixRange } from '../../connection/key-range.js'
 import { formatLocalTime } from '../../data/keyspace/time-spec.js'
@@ -40,7 +40,7 @@ export const historyCommand = defineCommand({
       .option('--from <source>', fromFlagHelp, parseSourceFlag)
       .option('--who', 'print who made each change; with --from DIR the user, from the log')
       .option('--separator <string>', 'separator between names', '/'),
-  /** `/app` is that key, `/app/` are all keys below it. */
+  /** `/app` selects that key, and `/app/` selects all keys under it. */
   options(flags, args) {
     const [keyArg, ...rest] = args
     if (keyArg === undefined || keyArg === '' || rest.length > 0) {
@@ -101,7 +101,7 @@ export const historyCommand = defineCommand({
           }
           const text = showsValue && decoding === undefined ? `  ${previewValue(value, fit)}` : ''
           const suffix = `${text}${authorSuffix}`
-          // A text is written faster as a whole.
+          // Writing one string is faster than writing its parts.
           if (isPrefix) out.text(`${summary}  `).keyOrValue(key).text(`${suffix}\n`)
           else out.text(`${isPut ? summary : summary.trimEnd()}${suffix}\n`)
           if (showsValue && decoding !== undefined) out.text(indent(decoding.text(value, key)))
@@ -122,13 +122,13 @@ export const historyCommand = defineCommand({
   },
 })
 
-/** Between the parts of a line. */
+/** The number of spaces between the columns of a line. */
 const columnGap = 2
 
-/** Of a value, on the line of its change, where no terminal says how much room there is. */
+/** How much of a value is shown if the terminal width is unknown. */
 const previewBytesMax = 60
 
-/** However long the key is. */
+/** The minimum number of columns for a value, however long the key is. */
 const previewWidthMin = 8
 
 function previewValue(
@@ -137,11 +137,14 @@ function previewValue(
 ): string {
   if (fit === undefined) return previewText(value, previewBytesMax)
   const width = Math.max(previewWidthMin, fit.availableWidth)
-  // No character takes more than 4 bytes.
+  // A UTF-8 character takes at most 4 bytes.
   return fit.truncateText(previewText(value, 4 * width), width)
 }
 
-/** A backup that was away knows of a change only that it was there when it came back. */
+/**
+ * Formats the time of a change. If the backup agent was offline, only an upper bound is known,
+ * which is shown as "by TIME".
+ */
 function formatChangeTime(time: Change['time']): string {
   if (time === undefined) return ' '.repeat(timeWidth)
   const isApproximate = time.to - time.from > exactTimeToleranceMs
@@ -151,13 +154,13 @@ function formatChangeTime(time: Change['time']): string {
 const timeWidth = 'by 2026-12-23 14:05:01'.length
 const exactTimeToleranceMs = 10_000
 
-/** Below the line of its change. */
+/** Indents text to go under the line of its change. */
 const indent = (lines: string): string => lines.replace(/^(?=.)/gm, '    ')
 
 const loadValueDiff = async (settings: { decode: Decode | undefined }): Promise<ValueDiff> =>
   (await import('../output/value-diff.js')).newValueDiff(settings)
 
-/** One by one: an answer may tell of a hundred thousand changes. */
+/** Yields the rows lazily, because one batch may contain a hundred thousand changes. */
 function* toEventRows(
   changes: readonly Change[],
   previousValues: PreviousValues | undefined,
@@ -173,19 +176,27 @@ function toEventRow(change: Change, previousValues: PreviousValues | undefined):
   return { event: isDeletion ? 'DELETE' : 'PUT', kv: rowKv, previous, ...(time && { time }) }
 }
 
-/** What is left of a key that was deleted. */
+/** The field values of a deleted key. */
 const tombstoneFields = { value: Buffer.alloc(0), createRevision: 0, version: 0, lease: 0n }
 
-/** Values of more bytes are not remembered: they are the history of a database, not of a key. */
+/**
+ * The memory limit for the previous values that --diff keeps. More than this is the history of a
+ * whole database rather than of a few keys.
+ */
 const previousValuesBytesMax = 256 * 1024 * 1024
 
-/** The last value of each key, for the next change of it. */
+/** Remembers the latest value of each key, so that its next change can be compared with it. */
 class PreviousValues {
-  /** Encoded, with a character for each byte: as messages they take three times the memory. */
+  /**
+   * The encoded KeyValue of each key as a latin1 string. Decoded messages would take three times
+   * the memory.
+   */
   readonly #encodedKvs = new Map<string, string>()
   #sizeBytes = 0
 
-  /** Gives what was there before. */
+  /**
+   * Stores `kv`, or forgets the key if it is undefined, and returns the key's previous KeyValue.
+   */
   exchange(key: Buffer, kv: KeyValueView | undefined): KeyValue | undefined {
     const name = key.toString('latin1')
     const encodedKv = this.#encodedKvs.get(name)

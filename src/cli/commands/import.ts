@@ -1,5 +1,6 @@
-// import <file>: writes the keys of a file or folder: what `export` wrote, or what people have
-// anyway (see import/entries.ts). `-` stands for standard input.
+// `tsctl import <file>` writes the keys in a file or folder to the cluster. It accepts the output
+// of `tsctl export` as well as common formats such as JSON, YAML, JSON Lines and `.env`. The file
+// name `-` means standard input.
 
 import type { KeyRange } from '../../connection/key-range.js'
 import {
@@ -37,7 +38,10 @@ export interface ImportOptions extends PlanFlags {
   toPrefix: string | undefined
   onlyNew: boolean
   prune: boolean
-  /** Exports name their own. */
+  /**
+   * The separator that joins nested field names. It does not apply to an export, which records its
+   * own.
+   */
   separator: string
 }
 
@@ -82,7 +86,8 @@ async function importFrom(ctx: CommandContext, input: ExportSource, options: Imp
   await withSource(ctx, undefined, async (current) => {
     const relocatedInput = to.equals(from) ? input : withReplacedPrefix(input, { from, to })
     const ranges = directoryRanges({ prefix: to, separator })
-    // One key of the file is enough: below the prefix there may be millions of others.
+    // Without --prune, reading one of the file's keys is enough to pin the revision. The prefix may
+    // contain millions of other keys.
     await pinRevision(current, prune ? ranges : await firstKeyRange(relocatedInput, ranges))
     const rules = { prune, onlyNew, leases }
     const sides = { current, desired: relocatedInput }
@@ -107,26 +112,26 @@ async function firstKeyRange(
   return []
 }
 
-/** What a file says, whatever its form. */
+/** Opens the input, whatever its format. */
 async function openInput(ctx: CommandContext, options: ImportOptions): Promise<ExportSource> {
   const { file, prune } = options
   const separator = parseSeparator(options.separator)
   const name = file === '-' ? 'standard input' : file
   const pipedBytes = await readIfPipe(ctx, file)
-  // With --prune only an export will do, which says that it is whole.
+  // --prune requires an export, because only an export records that it is complete.
   const openOtherFormat = prune ? undefined : (await import('./import/json-lines.js')).openJsonLines
   const exportFile =
     pipedBytes === undefined
       ? await openExport(file, { files: ctx.files, mayLackFiles: !prune, others: openOtherFormat })
       : await openExportFromBuffer(name, pipedBytes, openOtherFormat)
   if (exportFile !== undefined) return exportFile
-  // Other forms are read as a whole.
+  // The remaining formats are read into memory in full.
   const text = decodeTextFile(pipedBytes ?? (await ctx.files.readFile(file)), name)
   if (pipedBytes !== undefined && text.trim() === '') {
     throw new UsageError(`${name}: it is empty; did the command in front of it fail?`, 1)
   }
   if (prune) {
-    // Of other files nobody can tell whether they are whole, or the error of some command.
+    // Any other file might be truncated, or might be the error output of a failed command.
     const problem = '--prune needs a file of `tsctl export`, which says that it is complete'
     throw new UsageError(`${name}: ${problem}`, 1)
   }
@@ -135,7 +140,10 @@ async function openInput(ctx: CommandContext, options: ImportOptions): Promise<E
   return inMemoryExport(name, entries, separator)
 }
 
-/** Of what can be read only once: standard input, or the pipe of `<(command)`. */
+/**
+ * Returns the content of input that can be read only once (standard input, or the pipe of
+ * `<(command)`), and undefined for other files.
+ */
 async function readIfPipe(ctx: CommandContext, file: string): Promise<Buffer | undefined> {
   if (file === '-') return ctx.readStdin()
   const stats = await ctx.files.stat(file)
@@ -143,7 +151,10 @@ async function readIfPipe(ctx: CommandContext, file: string): Promise<Buffer | u
   return isPipe ? ctx.files.readFile(file) : undefined
 }
 
-/** What a file has is kept as bytes: objects would take ten times as much. */
+/**
+ * Presents parsed entries as an export. They are held as encoded bytes, because objects would use
+ * ten times as much memory.
+ */
 function inMemoryExport(name: string, entries: ImportEntry[], separator: Buffer): ExportSource {
   const messages = encodeSortedBatches(entries, name)
   return createExportSource({
@@ -160,7 +171,7 @@ function inMemoryExport(name: string, entries: ImportEntry[], separator: Buffer)
   })
 }
 
-/** In key order. */
+/** Sorts the entries by key, rejects duplicates, and encodes the entries in batches. */
 function encodeSortedBatches(entries: ImportEntry[], name: string): Buffer[] {
   entries.sort((a, b) => a.key.compare(b.key) || a.line - b.line)
   const duplicate = entries.find(({ key }, index) => entries[index - 1]?.key.equals(key))
@@ -174,12 +185,15 @@ function encodeSortedBatches(entries: ImportEntry[], name: string): Buffer[] {
   return messages
 }
 
-/** From so many keys on it is worth a question whether there are any at all to look for. */
+/**
+ * From this number of keys on, it is worth checking first whether the target ranges are empty,
+ * which makes the per-key lookups unnecessary.
+ */
 const emptinessCheckKeysMin = 100_000
 
 /**
- * What has to be written, in the order of the file, which may be any. Of the cluster only the keys
- * are looked at that the file names: a store may have millions of others.
+ * Yields the changes to write, in file order (which need not be key order). Only the keys in the
+ * file are looked up, because the cluster may have millions of others.
  */
 async function* changesWithoutPruning(
   {

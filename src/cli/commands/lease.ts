@@ -1,4 +1,5 @@
-// lease: grants, keeps, shows and revokes leases. IDs are hexadecimal here and decimal in messages.
+// `tsctl lease` grants, renews, inspects and revokes leases. Lease IDs are hexadecimal on the
+// command line and decimal in API messages.
 
 import type { Connection } from '../../connection/connect.js'
 import {
@@ -12,11 +13,11 @@ import {
 import { parseDecimalInt64, ValueError } from '../framework/flag-values.js'
 
 interface LeaseOptions {
-  /** Decimal. */
+  /** The lease ID in decimal. */
   leaseId: string
 }
 
-/** The only positional of most lease commands. */
+/** Parses the lease ID, which is the only argument of most lease commands. */
 function leaseOptions(args: readonly string[], usageMessage: string): LeaseOptions {
   const [id, ...rest] = args
   if (id === undefined || rest.length > 0) throw new UsageError(usageMessage)
@@ -62,7 +63,9 @@ const revoke = defineCommand({
   },
 })
 
-/** etcdctl puts its own words before the server's for these two. */
+/**
+ * Runs `call` and prefixes any error message, as etcdctl does for `lease grant` and `lease revoke`.
+ */
 async function withErrorPrefix<T>(prefix: string, call: () => Promise<T>): Promise<T> {
   try {
     return await call()
@@ -94,7 +97,9 @@ const list = defineCommand({
   },
 })
 
-/** A question whose failure counts as one of the connection. */
+/**
+ * Connects and makes one call. Any failure of the call exits with code 2, like a connection error.
+ */
 async function connectAndCall<T>(
   ctx: CommandContext,
   call: (connection: Connection, options: { deadlineMs: number }) => Promise<T>,
@@ -121,10 +126,16 @@ const keepAlive = defineCommand({
   run: runKeepAlive,
 })
 
-/** As many as Go's client holds back. */
+/**
+ * The maximum number of lines waiting to be written. Go's client buffers the same number of
+ * responses.
+ */
 const pendingLinesMax = 16
 
-/** A lease that is gone ends the command well, unless one renewal was all that was asked for. */
+/**
+ * Renews the lease until the command is interrupted. If the lease expires or is revoked, the
+ * command exits successfully, except with --once.
+ */
 async function runKeepAlive(ctx: CommandContext, { leaseId, once }: KeepAliveOptions) {
   if (once) {
     const response = await connectAndCall(ctx, async (connection, { deadlineMs }) => {
@@ -140,8 +151,8 @@ async function runKeepAlive(ctx: CommandContext, { leaseId, once }: KeepAliveOpt
   const connection = await ctx.connect()
   let pendingCount = 0
   for await (const response of connection.keepAlive(leaseId, { signal: ctx.signal })) {
-    // The lease must not wait for a reader: lines are left out until there is room again. When
-    // nothing can be written any more, ctx.signal ends the loop, and main says why.
+    // Renewal must not wait for a slow reader, so lines are dropped while the queue is full. If the
+    // output is closed, `ctx.signal` ends the loop and the entry point reports the reason.
     if (pendingCount >= pendingLinesMax) continue
     pendingCount++
     const onWritten = () => {

@@ -1,6 +1,6 @@
-// lock <lockname> [command args…]: holds a lock until a signal comes, or for as long as a command
-// runs. The lock is a key below its name, bound to a lease that is kept alive meanwhile; etcdctl
-// and Go programs exclude us and are excluded by us.
+// `tsctl lock <lockname> [command args…]` holds a distributed lock until it receives a signal, or
+// while a command runs. The lock is a key under the lock name, attached to a lease that is kept
+// alive. It is compatible with the locks of etcdctl and of the Go client.
 
 import { createMutex, type Mutex } from '../../connection/concurrency/lease-queue.js'
 import {
@@ -31,9 +31,11 @@ import { scheduleWaitingNotice } from '../framework/waiting-notice.js'
 
 export interface LockOptions {
   name: string
-  /** Run while the lock is held; empty: hold it until a signal comes. */
+  /**
+   * The command to run while the lock is held. If empty, the lock is held until a signal arrives.
+   */
   command: readonly string[]
-  /** As typed; not positive: the default. */
+  /** The value of --ttl. Zero or a negative value selects the default. */
   ttlSeconds: number
 }
 
@@ -87,7 +89,10 @@ interface LockState {
   interrupts: InterruptHandler
 }
 
-/** Gives the key back when the work fails; if that fails too, the lease takes the key away. */
+/**
+ * Runs `work` and releases the lock if it fails. If the release fails too, the lock key is deleted
+ * when its lease ends.
+ */
 async function unlockOnFailure<T>(
   ctx: CommandContext,
   { mutex, session }: LockState,
@@ -118,7 +123,7 @@ async function runLocked(
   { session, mutex, interrupts }: LockState,
   { command, revision }: { command: readonly string[]; revision: string },
 ): Promise<void> {
-  // A variable that is there already wins, as in etcdctl.
+  // As in etcdctl, an existing environment variable takes precedence.
   const env = { ETCD_LOCK_KEY: bytesToArg(mutex.key), ETCD_LOCK_REV: revision, ...ctx.env }
   const child = startChild(command, env)
   interrupts.redirectTo((signal) => forwardSignal(signal, child, ctx))
@@ -131,10 +136,13 @@ async function runLocked(
   throw new CommandError(failure, { exitCode: exitCodeOf(exitStatus) })
 }
 
-/** Between the request to end and the end by force, when the lock is not ours any more. */
+/** The time between SIGTERM and SIGKILL for the child process after the lock is lost. */
 const graceMs = 2000
 
-/** How the child ended. It is made to when the session is lost: somebody else may hold the lock. */
+/**
+ * Waits for the child to exit. If the session is lost first, the child is terminated, because
+ * another client may now hold the lock.
+ */
 async function waitForChild(
   ctx: CommandContext,
   child: Child,
@@ -149,7 +157,10 @@ async function waitForChild(
   return exitStatus.finally(() => timer.cancel())
 }
 
-/** Of a command that failed. A signal leaves no code of its own. */
+/**
+ * Returns the exit code for a failed child process. A process that is killed by a signal has no
+ * exit code of its own.
+ */
 function exitCodeOf(exitStatus: ChildExit): number {
   if (exitStatus.kind === 'exit') return exitStatus.code
   return exitStatus.kind === 'signal' ? 255 : 1

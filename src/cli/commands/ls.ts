@@ -1,5 +1,5 @@
-// ls [prefix]: the names one level below a prefix, as a file system has them. It looks at few keys
-// of each name, however many there are.
+// `tsctl ls [prefix]` lists the keys and directories directly under a prefix, like `ls` in a file
+// system. It reads only a few keys per directory, however many the directory contains.
 
 import { type DirectoryEntry, listDirectory } from '../../data/keyspace/list-directory.js'
 import type { Source } from '../../data/keyspace/source.js'

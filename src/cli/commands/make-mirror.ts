@@ -1,6 +1,7 @@
-// make-mirror <destination>: copies keys to another cluster and keeps the copy up to date, until
-// it fails or is ended. The source is what the global flags say; the destination is a context, or
-// has flags of its own for what may differ, and takes time limits and sizes from the global ones.
+// `tsctl make-mirror <destination>` copies keys to another cluster and keeps the copy up to date
+// until it fails or is interrupted. The global flags select the source cluster. The destination is
+// either a context or an endpoint with its own `--dest-*` flags; it shares the global timeouts and
+// size limits.
 
 import type { Connection, ConnectOptions } from '../../connection/connect.js'
 import { cancelReason } from '../../connection/errors.js'
@@ -16,11 +17,11 @@ import type { ArgsDeclaration, FlagsOf } from '../framework/parse.js'
 
 interface MirrorOptions {
   prefix: Buffer
-  /** What stands in the place of the prefix in the copy. */
+  /** The prefix that replaces `prefix` in the destination. */
   destinationPrefix: Buffer
-  /** Copy only what changed at this revision or later; 0n: all keys first. */
+  /** Only changes from this revision on are copied. With 0n, all existing keys are copied first. */
   fromRevision: bigint
-  /** Operations in a transaction of the destination; 0: no limit. */
+  /** The maximum number of operations per transaction on the destination, or 0 for no limit. */
   opsMax: number
 }
 
@@ -29,7 +30,10 @@ export type MakeMirrorFlags = FlagsOf<typeof declareFlags>
 export interface MakeMirrorOptions {
   mirror: MirrorOptions
   destination: Pick<ConnectOptions, 'endpoints' | 'tls'>
-  /** As --user and --password; a password that is missing is asked for. */
+  /**
+   * The destination credentials, interpreted like --user and --password. A missing password is
+   * prompted for.
+   */
   identity: { user: string; password: string }
 }
 
@@ -105,7 +109,10 @@ function destinationTls(flags: MakeMirrorFlags): ConnectOptions['tls'] {
 
 const reportIntervalMs = 30_000
 
-/** A context that goes by that name brings its credentials along, where no flag has any. */
+/**
+ * Connects to the destination. If it names a context and no flag provides credentials, the
+ * context's endpoints and credentials are used.
+ */
 async function connectToDestination(
   ctx: CommandContext,
   { destination, identity: credentials }: MakeMirrorOptions,
@@ -123,14 +130,16 @@ async function connectToDestination(
 interface MirrorDeps {
   source: Connection
   destination: Connection
-  /** Called for each number of keys or changes that the destination has now. */
+  /**
+   * Called after each write with the number of keys or changes that were written to the
+   * destination.
+   */
   report(count: number): void
 }
 
 /**
- * First all keys, as they were at one revision; then every change from the next revision on, so
- * that nothing is lost in between. Leases are not copied: that of one cluster means nothing in
- * another.
+ * Copies all keys at one revision, then every change from the next revision on, so that no change
+ * is missed. Leases are not copied, because a lease ID is meaningless in another cluster.
  */
 async function mirror(
   { clock, signal }: CommandContext,
@@ -160,8 +169,8 @@ async function mirror(
 }
 
 /**
- * Changes of one revision were made together and are made together, in parts where they are more
- * than the destination takes.
+ * Groups events into one transaction per revision, so that atomic changes stay atomic. A revision
+ * with more than `opsMax` changes is split.
  */
 function* groupIntoTransactions(
   events: readonly Event[],
@@ -193,11 +202,13 @@ const putOperation = (
   options: MirrorOptions,
 ): DeepPartial<RequestOp> => ({ request_put: { key: destinationKey(key, options), value } })
 
-/** The key in the copy; the key itself begins with the prefix. */
+/** Maps a source key, which starts with `prefix`, to its key in the destination. */
 const destinationKey = (key: Buffer, { prefix, destinationPrefix }: MirrorOptions): Buffer =>
   Buffer.concat([destinationPrefix, key.subarray(prefix.length)])
 
-/** The running total on standard output; `failure` rejects when it cannot be written. */
+/**
+ * Periodically prints the running total to standard output. `failure` rejects if that write fails.
+ */
 function startProgressReports(ctx: CommandContext) {
   let total = 0
   let fail: (reason: unknown) => void = () => {}

@@ -1,4 +1,5 @@
-// member list|add|remove|update|promote: who is in the cluster, and changes of that.
+// `tsctl member` lists the members of the cluster, and adds, removes, replaces, updates and
+// promotes them.
 import { MemberUrlError, parseMemberUrl } from '../../protocol/etcd/member-url.js'
 import {
   type CommandContext,
@@ -24,7 +25,10 @@ function parsePeerUrls(peerUrls: string): readonly string[] {
   }
 }
 
-/** In a script, and under the name etcdctl, nobody is told or asked anything. */
+/**
+ * Shows an interactive user the impact on the quorum, and throws if they decline. Does nothing in a
+ * script, with --yes, or when invoked as `etcdctl`.
+ */
 async function confirmIfInteractive(
   ctx: CommandContext,
   change: MembershipChange,

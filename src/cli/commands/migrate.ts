@@ -1,5 +1,6 @@
-// migrate: sets the storage version of a member that does not run, so that another version of etcd
-// starts on its data. Under the name etcdutl only: etcdctl once had another command of this name.
+// `etcdutl migrate` sets the storage version of a stopped member so that another version of etcd
+// can start on its data. It is available only when the program is invoked as `etcdutl`, because
+// etcdctl once had a different command with this name.
 
 import { createEtcdutlLog } from '../../data/snapshot/etcdutl-log.js'
 import { type MigrateOptions, migrateMember } from '../../data/snapshot/migrate.js'

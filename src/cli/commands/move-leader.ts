@@ -1,5 +1,5 @@
-// move-leader <member id>: hands leadership over. Only the leader can, so the endpoint that leads
-// is looked for first.
+// `tsctl move-leader <member>` transfers leadership to another member. Only the leader accepts this
+// request, so the command first searches the endpoints for it.
 import type { StatusResponse } from '../../protocol/etcd/gen/rpc.js'
 import { defineCommand, UsageError } from '../framework/command.js'
 import { withEndpoint } from '../framework/endpoints.js'
@@ -30,7 +30,7 @@ export const moveLeaderCommand = defineCommand({
       })
       if (isDone) return
     }
-    if (endpoints.length === 0) await ctx.connect() // which tells that there are none
+    if (endpoints.length === 0) await ctx.connect() // throws the error for missing endpoints
     throw new UsageError(`no leader endpoint given at [${endpoints.join(' ')}]`)
   },
 })

@@ -1,4 +1,4 @@
-// options: the flags that every command takes, which help leaves out.
+// `tsctl options` prints the global flags, which the help of individual commands omits.
 import { defineCommand } from '../framework/command.js'
 import { formatGlobalFlags } from '../framework/help.js'
 

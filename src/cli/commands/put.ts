@@ -1,5 +1,5 @@
-// put <key> [<value>]: stores one key. Without a value all of standard input is the value, so
-// that `cat file | tsctl put k` keeps binary files intact.
+// `tsctl put <key> [<value>]` stores one key. If the value is omitted, all of standard input is
+// used as the value, so `cat file | tsctl put k` keeps binary files intact.
 import type { DeepPartial, PutRequest } from '../../protocol/etcd/gen/rpc.js'
 import {
   argToBytes,
@@ -17,18 +17,18 @@ export type PutFlags = FlagsOf<typeof declareFlags>
 
 export interface PutOptions {
   key: string
-  value: string | undefined // undefined: read standard input
+  value: string | undefined // If undefined, the value is read from standard input.
   leaseId: bigint
   prevKv: boolean
   ignoreValue: boolean
   ignoreLease: boolean
-  /** What must hold, or nothing is written. */
+  /** The conditions that the key must meet for the put to take effect. */
   condition: PutCondition
-  /** Seconds of a lease made for this key; undefined: none. */
+  /** The TTL of a lease to grant for this key, or undefined to grant none. */
   ttlSeconds: number | undefined
-  /** Words behind the value, which etcdctl lets pass. */
+  /** Extra arguments after the value, which etcdctl ignores. */
   ignoredArgs?: readonly string[]
-  /** The key is there for as long as this runs. */
+  /** The command given with --while. The key exists for as long as it runs. */
   command?: readonly string[]
 }
 
@@ -77,7 +77,7 @@ export const putCommand = defineCommand({
   },
 })
 
-/** Leases count whole seconds. */
+/** Parses --ttl and rounds it up, because lease TTLs are whole seconds. */
 function parseTtlSeconds(text: string): number {
   const seconds = Math.ceil(parseShortDurationMs(text) / 1000)
   if (seconds > 0) return seconds
@@ -87,7 +87,7 @@ function parseTtlSeconds(text: string): number {
 export const missingValueMessage =
   'put command needs 1 argument and input from stdin or 2 arguments'
 
-/** Further positionals are let pass, as etcdctl does. */
+/** Validates the flags and arguments of `put`. Extra arguments are ignored, as in etcdctl. */
 export function putOptions(
   flags: PutFlags,
   args: readonly string[],
@@ -109,7 +109,7 @@ export function putOptions(
   return ignoredArgs.length === 0 ? options : { ...options, ignoredArgs }
 }
 
-/** Of the flags of put, those that say something else than --while. */
+/** The flags of `put` that conflict with --while. */
 const flagsConflictingWithWhile = [
   'lease',
   'prev-kv',

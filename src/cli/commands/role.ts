@@ -1,4 +1,4 @@
-// role add|delete|get|list|grant-permission|revoke-permission: named sets of permissions on keys.
+// `tsctl role` manages roles, which are named sets of permissions on keys.
 
 import { fromKeyRange, type KeyRange, openEnd, prefixRange } from '../../connection/key-range.js'
 import { Permission_Type } from '../../protocol/etcd/gen/auth.js'
@@ -23,7 +23,7 @@ const permissionTypes: ReadonlyMap<string, Permission_Type> = new Map([
   ['readwrite', Permission_Type.READWRITE],
 ])
 
-/** Further positionals are ignored, as etcdctl ignores them. */
+/** Parses the arguments of `role grant-permission`. Extra arguments are ignored, as in etcdctl. */
 export function grantPermissionOptions(flags: RangeFlags, args: readonly string[]) {
   const [role, type, key, end] = args
   if (role === undefined || type === undefined || key === undefined) {
@@ -42,12 +42,15 @@ export function revokePermissionOptions(flags: RangeFlags, args: readonly string
     throw new UsageError(`role revoke-permission command requires ${expectedArgs} as its argument`)
   }
   const range = permissionRange(flags, key, end)
-  // For the answer, which names the key as it was typed.
+  // The output shows the key exactly as the user typed it.
   const typedKey = argToBytes(key)
   return { role: requireUtf8(role), range, typedKey }
 }
 
-/** The empty key is not a key: the range begins at the first one that is, NUL. */
+/**
+ * Returns the key range of a permission. The empty string is not a valid key, so it stands for the
+ * smallest valid key, a NUL byte.
+ */
 function permissionRange(flags: RangeFlags, key: string, end: string | undefined): KeyRange {
   const { prefix, fromKey } = flags
   if (end !== undefined && (prefix || fromKey)) {

@@ -1,5 +1,7 @@
-// rollback <prefix> --from <source>: puts back what was changed or deleted since then.
-// rollback --changes <revisions>: takes back what these revisions did, for keys that stayed since.
+// `tsctl rollback` restores earlier values of keys. With `<prefix> --from <source>`, it restores
+// the keys that were changed or deleted since that source (an older revision, a backup or a file).
+// With `--changes <revisions>`, it reverts those revisions for the keys that have not changed again
+// since.
 
 import type { KeyRange } from '../../connection/key-range.js'
 import type { PastSpan } from '../../connection/past-events.js'
@@ -77,7 +79,8 @@ export const rollbackCommand = defineCommand({
       }
       await withSource(ctx, to.from, async (source) => {
         const known = coveredDirectory(source, directory)
-        // An older revision of the same cluster may well have none.
+        // An empty source is suspicious only if it is a file or another cluster. An older revision
+        // of this cluster may legitimately have no keys.
         const isExternalSource = to.from.kind === 'path' || to.from.endpoints !== undefined
         if (to.prune && isExternalSource) await requireNonEmptySource(source, known)
         const rules = { prune: to.prune, onlyNew: false, leases }
@@ -89,14 +92,18 @@ export const rollbackCommand = defineCommand({
   },
 })
 
-/** What was before and after them, with no other keys than those that they changed. */
+/**
+ * Returns the state before and after each revision range, narrowed to the keys that the range
+ * changed.
+ */
 async function statesAroundRevisions(
   ctx: CommandContext,
   revisions: readonly RevisionRange[],
   ranges: readonly KeyRange[],
 ): Promise<readonly StatePair[]> {
   const { pastEvents } = await ctx.connect()
-  // They end with the process. One that the cluster has compacted is a moment of its backup.
+  // These sources stay open until the process exits. A revision that the cluster has compacted is
+  // read from its backup.
   const sourcesByRevision = new Map<number, Promise<Source>>()
   const sourceAt = (revision: number): Promise<Source> => {
     const source =
@@ -110,7 +117,8 @@ async function statesAroundRevisions(
   })
   const outerStates = await openStatePair(outerSpan(revisions))
   const keys = ranges.slice(0, 1).map(({ key }) => key)
-  // Without one of them there is nothing to watch. What is wrong will be told by the comparison.
+  // If either revision is unreadable, there are no events to watch. The comparison will report the
+  // error later.
   const probe = Promise.all([outerStates.newer.get(keys), outerStates.older.get(keys)])
   const probeResult = await probe.catch(() => undefined)
   const options = { deadlineMs: ctx.globals.commandTimeoutMs }
@@ -134,8 +142,8 @@ async function* revertAll(
 }
 
 /**
- * What revisions did that the cluster has compacted since, from the old values that this machine
- * has kept. Undefined: the cluster has them still, or they are not known here.
+ * Loads the changes of compacted revisions from the old values that tsctl saved on this machine.
+ * Returns undefined if the cluster still has the revisions, or if they were not saved here.
  */
 async function loadCompactedChanges(
   ctx: CommandContext,
@@ -145,7 +153,7 @@ async function loadCompactedChanges(
   const folder = undoLocation(ctx)
   if (folder === undefined) return undefined
   const { kv } = await ctx.connect()
-  // A user may be allowed to read nothing else.
+  // Probe with a key in the prefix, because the user may not have permission to read any other.
   const key = prefix.length === 0 ? Buffer.of(0) : prefix
   const call = { deadlineMs: ctx.globals.commandTimeoutMs }
   const oldestRevision = Math.min(...revisions.map(({ first }) => first)) - 1
@@ -153,7 +161,8 @@ async function loadCompactedChanges(
     await kv.range({ key, revision: String(oldestRevision) }, call)
     return undefined
   } catch (error) {
-    // What else is wrong will be told by the way that needs no file.
+    // Leave any other error to the normal code path, which reads from the cluster and will report
+    // it.
     if (!(error instanceof EtcdError) || error.code !== 'compacted') return undefined
   }
   const { header } = await kv.range({ key }, call)

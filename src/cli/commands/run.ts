@@ -1,6 +1,6 @@
-// run [flags] -- command args...: runs a command beside a server of its own, on a free port and
-// with nothing on disk, and ends as the command ends. `tsctl run -- npm test` is all that a CI job
-// needs. The command finds the server by ETCDCTL_ENDPOINTS and TSCTL_SERVER_URL.
+// `tsctl run [flags] -- command args...` starts a temporary in-memory server on a free port, runs a
+// command, and exits with that command's status. `tsctl run -- npm test` is all that a CI job
+// needs. The command finds the server through ETCDCTL_ENDPOINTS and TSCTL_SERVER_URL.
 
 import type { LogLevel } from '../../platform/log.js'
 import { startCluster, startServer } from '../../sdk/test-server/library.js'
@@ -20,7 +20,7 @@ import { createFlagLookup, type SettingDescription, unsupportedSettings } from '
 
 export interface RunOptions {
   port: number
-  /** More than one: a cluster. */
+  /** The number of members. More than one starts a cluster. */
   members: number
   config: Partial<ServerConfig>
   logLevel: LogLevel
@@ -29,7 +29,10 @@ export interface RunOptions {
 
 const flagName = ({ flag }: SettingDescription): string => flag
 
-/** Where the server is and what it keeps is decided here. */
+/**
+ * The server flags that `run` does not accept, because it chooses the server's addresses and
+ * storage itself.
+ */
 const excludedFlags = [
   'name',
   'data-dir',
@@ -56,11 +59,12 @@ const excludedFlags = [
   'log-format',
   'enable-log-rotation',
   'log-rotation-config-json',
-  // A variable of theirs is for another server, and may be one that this server refuses.
+  // An ETCD_* variable for an unsupported setting is meant for another server, and this server
+  // might reject it.
   ...unsupportedSettings.map(flagName),
 ]
 
-/** On a busy machine warnings of slow requests would stand between the lines of the tests. */
+/** Disables slow-request warnings, which would clutter the test output on a busy machine. */
 const noSlowRequestWarnings = {
   warningApplyDurationMs: Number.POSITIVE_INFINITY,
   warningUnaryRequestDurationMs: Number.POSITIVE_INFINITY,
@@ -100,7 +104,10 @@ function startTemporaryServer(
     : startServer({ port, config, log })
 }
 
-/** What would lead a client elsewhere, or make it expect more than this server has. */
+/**
+ * The environment variables that would direct a client to another cluster, or make it expect TLS or
+ * authentication.
+ */
 const conflictingVariables = [
   'ETCDCTL_CACERT',
   'ETCDCTL_CERT',

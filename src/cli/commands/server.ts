@@ -1,8 +1,9 @@
-// server: runs one member of a cluster until SIGINT or SIGTERM. Flags, their ETCD_* variables and
-// the configuration file are etcd's; what is not given has etcd's default. Events are logged to
-// standard error, a JSON line each, down to the one that says why the server ended; in short
-// on a terminal. Standard output tells when and where clients may come, unless that would stand
-// among the lines of the log.
+// `tsctl server` runs one member of a cluster until SIGINT or SIGTERM. Its flags, ETCD_* variables,
+// configuration file and defaults are those of etcd.
+//
+// Events, including the reason why the server exits, are logged to standard error as JSON lines, or
+// in a short form on a terminal. The client endpoints are printed to standard output once the
+// server is ready, unless that would mix with the log.
 import { setFlagsFromString } from 'node:v8'
 import { systemClock } from '../../platform/clock.js'
 import type { Log } from '../../platform/log.js'
@@ -27,15 +28,21 @@ import { declareServerFlags, parseServerSettings } from './server/flags.js'
 import { type LogConfig, resolveLogConfig } from './server/log-settings.js'
 import { createFlagLookup, type FlagLookup, unsupportedSettings } from './server/setting.js'
 
-/** Both commands that start a server are in one bundle, so that it holds the server once. */
+/**
+ * `run` is exported from here so that both commands share a bundle, which then contains the server
+ * only once.
+ */
 export { runCommand }
 
 export interface ServerOptions {
   config: ServerConfig
   log: LogConfig
-  /** The form of the log was asked for: a terminal gets the same. */
+  /**
+   * Whether the user chose a log format or output explicitly. If so, a terminal does not get the
+   * short form.
+   */
   hasExplicitLogFlags: boolean
-  /** What the log should warn of, once it is there. */
+  /** The warnings to log once the logger has been created. */
   warnings: readonly string[]
 }
 
@@ -52,7 +59,10 @@ export const serverCommand = defineCommand({
       .option('--version', 'print the version and end'),
   options: (flags: Readonly<Record<string, unknown>>, args, line) => () =>
     resolveServerAction(flags, args, line),
-  /** `decide` may refuse the settings, which whoever collects the log has to hear of, too. */
+  /**
+   * The settings are parsed here, by `resolveAction`, so that an invalid setting also reaches the
+   * log collector.
+   */
   async run(ctx, resolveAction) {
     let options: ServerOptions
     try {
@@ -69,11 +79,15 @@ export const serverCommand = defineCommand({
   },
 })
 
-/** What etcd says when a setting is given that sets nothing. */
+/** Returns the warning that etcd logs for a setting that has no effect, if it has one. */
 const etcdWarningFor = (name: string): string | undefined =>
   unsupportedSettings.find(({ flag }) => flag === name)?.warning
 
-/** @throws UsageError, ConfigError */
+/**
+ * Determines what the command line requests: the version, a configuration file, or a server
+ * configured by flags.
+ * @throws UsageError, ConfigError
+ */
 export function resolveServerAction(
   flags: Readonly<Record<string, unknown>>,
   args: readonly string[],
@@ -91,7 +105,8 @@ function serverOptions(texts: FlagLookup, unknownKeys: readonly string[]): Serve
   const { overrides, log, ignored } = parseServerSettings(texts, { logLevel: 'info' })
   const config = serverConfig(overrides)
   const warnings = [
-    // etcd takes its default then, so whoever left a variable empty by mistake should hear of it.
+    // etcd would use its default directory here, so warn in case a variable was left empty by
+    // mistake.
     ...(config.dataDir === undefined ? ['data-dir was empty; nothing is kept on disk'] : []),
     ...ignored.map((name) => etcdWarningFor(name) ?? `--${name} has no effect in this server`),
     ...unknownKeys.map((key) => `${key} in the configuration file is not a setting of a server`),
@@ -115,7 +130,10 @@ async function optionsFromConfigFile(
   return serverOptions(texts, unknownKeys)
 }
 
-/** As in etcd, what cannot be read is answered in plain text, and all that is refused is logged. */
+/**
+ * Returns the error to throw for invalid settings. As in etcd, a flag that cannot be parsed is
+ * reported as plain text, and any other rejected setting is logged.
+ */
 function reportInvalidSettings(ctx: CommandContext, error: Error): Error {
   const isParseError = error instanceof UsageError && error.exitCode === 2
   if (isParseError || ctx.stderr.isTTY) return error
@@ -148,7 +166,7 @@ async function serve(ctx: CommandContext, options: ServerOptions): Promise<void>
     platform.log.fatal(error instanceof StoppedError ? 'server error' : 'bootstrap failed', {
       error: message,
     })
-    // Who reads standard error has read it there, or has to be told where the log is elsewhere.
+    // Repeat the message on standard error only if the log goes somewhere else.
     const isLoggedToStderr = log.isToStderr || (log.isToStdout && ctx.isOneOutput)
     throw new CommandError(isLoggedToStderr ? '' : message, { exitCode: 1, cause: error })
   } finally {
@@ -156,7 +174,10 @@ async function serve(ctx: CommandContext, options: ServerOptions): Promise<void>
   }
 }
 
-/** Of a port that is taken in etcd's words, and how to find out by whom. */
+/**
+ * Returns the message of a server error. For an address in use, it uses etcd's wording and adds a
+ * command that finds the listening process.
+ */
 function describeServerError(error: Error): string {
   const { code, address, port } = Object(error.cause ?? error) as NetError
   if (code !== 'EADDRINUSE') return error.message
@@ -169,23 +190,23 @@ function describeServerError(error: Error): string {
   return error.message.replace(/listen EADDRINUSE.*/, () => text)
 }
 
-/** What Node says of a failed call on an address; a socket file has the port -1. */
+/** Node's error for a failed socket call. For a Unix socket, `port` is -1. */
 interface NetError extends NodeJS.ErrnoException {
   address?: string
   port?: number
 }
 
-/** Who wants to know something else first than whoever collects logs. */
+/** Returns whether the log is read by an interactive user instead of a log collector. */
 const isInteractiveLog = (
   ctx: CommandContext,
   { log, hasExplicitLogFlags }: ServerOptions,
 ): boolean =>
   ctx.stderr.isTTY === true && ctx.program === 'tsctl' && log.isToStderr && !hasExplicitLogFlags
 
-/** A member that served and cannot go on. */
+/** A fatal error in a member that had already started serving. */
 class StoppedError extends Error {}
 
-/** What nobody has read yet is kept in memory up to here; then lines are lost. */
+/** The maximum amount of log output buffered for a slow reader. Further lines are dropped. */
 const pendingBytesMax = 1024 * 1024
 
 function createStdoutWriter(ctx: CommandContext): (line: string) => void {
@@ -196,7 +217,7 @@ function createStdoutWriter(ctx: CommandContext): (line: string) => void {
     const settle = () => {
       pendingBytes -= line.length
     }
-    // Who closes standard output ends the server by a signal.
+    // Write errors can be ignored: if standard output is closed, a signal stops the server.
     ctx.write(line).then(settle, settle)
   }
 }
@@ -209,7 +230,7 @@ async function runServer(ctx: CommandContext, options: ServerOptions, platform: 
   const { signal } = ctx
   disableParallelScavenge()
   const server = await startServer(config, platform, { signal }).catch((error: unknown) => {
-    // A member that waits for the others may be told to wait no longer.
+    // A signal can interrupt a member that is still waiting for its peers, which is not an error.
     if (!signal.aborted) throw error
   })
   if (server === undefined) return
@@ -231,16 +252,16 @@ async function runServer(ctx: CommandContext, options: ServerOptions, platform: 
 }
 
 /**
- * Young objects are collected by this thread alone, which takes a millisecond. Node would share
- * that work among threads and wait for all of them: where other processes want the processors, too,
- * many times as long, and all requests with it.
+ * Makes V8 collect the young generation on the main thread only, which takes about a millisecond.
+ * By default, Node spreads that work over threads and waits for all of them. On a busy machine that
+ * takes many times longer and delays every request.
  */
 function disableParallelScavenge(): void {
   setFlagsFromString('--no-parallel-scavenge')
   setFlagsFromString('--no-concurrent-array-buffer-sweeping')
 }
 
-/** The lines of etcd, of which scripts read the first. */
+/** Returns the same lines as `etcd --version`. Scripts parse the first one. */
 function versionText(): string {
   const { version, platform, arch } = process
   const goArch = arch === 'x64' ? 'amd64' : arch
@@ -260,19 +281,20 @@ function waitForAbort(signal: AbortSignal): Promise<undefined> {
 }
 
 /**
- * Tells systemd that clients are served, where it wants to be told (Type=notify); otherwise it
- * takes a start for failed after a while, and ends the server. The message must come by a datagram
- * of a Unix socket, which Node cannot send, so systemd's own tool sends it, in the name of its
- * parent if it may, as root; else the unit needs NotifyAccess=all.
+ * Notifies systemd that the server is ready, if the unit has Type=notify. Otherwise systemd would
+ * time out and stop the server. The notification is a Unix socket datagram, which Node cannot send,
+ * so `systemd-notify` sends it. As root, that tool can send on behalf of its parent process;
+ * otherwise the unit needs NotifyAccess=all.
  */
 async function notifySystemd(env: Environment, log: Log): Promise<void> {
-  if (!env.NOTIFY_SOCKET) return // empty: as good as absent, for Go's library, too
+  if (!env.NOTIFY_SOCKET) return // Go's library also treats an empty value as unset.
   log.info('notifying init daemon')
   const failure = describeChildFailure(await startChild(['systemd-notify', '--ready'], env).exited)
   if (failure === undefined) log.info('successfully notified init daemon')
   else log.warn('failed to notify systemd for readiness', { error: failure })
 }
 
+/** Returns the line that shows an interactive user the server's endpoints and data directory. */
 export function formatReadyMessage(
   endpoints: readonly string[],
   dataDir: string | undefined,

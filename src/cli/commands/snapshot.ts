@@ -1,6 +1,5 @@
-// snapshot save|status|restore|hashkv|verify: backup of a database and what can be done with it.
-// Those that need no server stand here too, where etcdctl had them up to 3.5: later releases keep
-// them in etcdutl.
+// `tsctl snapshot` saves, inspects, verifies and restores snapshots of the database. It includes
+// the offline subcommands that etcdctl had up to 3.5 and that later releases moved to etcdutl.
 
 import { awaitBoth } from '../../data/snapshot/await-both.js'
 import { digestProblem } from '../../data/snapshot/digest.js'
@@ -30,7 +29,8 @@ export const statusCommand = defineCommand({
       awaitBoth(snapshotStatus(file, { files, progress }), digestProblem(file, { files })),
     )
     await ctx.print({ kind: 'snapshotStatus', status })
-    // The pages may be in order and a value damaged all the same: the figures are of what is there.
+    // A value can be corrupt even if the pages are valid. Print the status of the file as it is,
+    // then report the digest mismatch.
     if (problem !== undefined) throw new CommandError(problem, { exitCode: 1 })
   },
 })
@@ -96,5 +96,5 @@ export const snapshotCommand = defineGroup({
   ...offlineCommands,
 })
 
-/** Those that need no server, as etcdutl has them. */
+/** The subcommands that need no server, which make up `etcdutl snapshot`. */
 export const snapshotFileCommand = defineGroup(offlineCommands)

@@ -1,5 +1,5 @@
-// status: the whole cluster on one screen, from any endpoint: who leads, what each member holds and
-// how far behind it is, and in the last line whether the cluster is well.
+// `tsctl status` summarizes the whole cluster from any one endpoint: the leader, each member's
+// database size and Raft lag, and a last line with the overall health.
 
 import { assessHealth } from '../../connection/diagnosis/cluster-health.js'
 import type { MemberView } from '../../connection/diagnosis/cluster-view.js'
@@ -34,10 +34,10 @@ export const statusCommand = defineCommand({
   },
 })
 
-/** A member on the other side of the world answers sooner. */
+/** The default timeout per member. Even a member on another continent responds within this time. */
 const defaultTimeoutMs = 800
 
-/** Between two looks of --watch. */
+/** The interval between refreshes with --watch. */
 const refreshIntervalMs = 2000
 
 async function watchStatus(ctx: CommandContext, timeoutMs: number): Promise<void> {
@@ -56,7 +56,10 @@ async function watchStatus(ctx: CommandContext, timeoutMs: number): Promise<void
 
 const clearScreen = '\x1b[H\x1b[2J'
 
-/** As those for people do; the others hold nothing but rows. */
+/**
+ * Returns whether the output format ends with the health summary. Human-readable formats do; the
+ * others contain only rows.
+ */
 const printsHealthSummary = ({ globals: { writeOut } }: CommandContext): boolean =>
   ['simple', 'table', 'markdown'].includes(writeOut)
 
@@ -70,14 +73,14 @@ async function printStatus(ctx: CommandContext, reports: readonly MemberView[]):
     if (omitted.length > 0) ctx.warn(`no room for ${omitted.join(', ')}: -w table has all\n`)
   } else await ctx.printRows(statusColumns, [rows], () => undefined)
   if (!printsHealthSummary(ctx)) return
-  // A line right below a table of Markdown would be a row of it.
+  // In Markdown, a line directly below a table would become a row of that table.
   const gap = ctx.globals.writeOut === 'markdown' ? '\n' : ''
   const { text, isHealthy } = assessHealth(reports)
   const isColored = ctx.globals.writeOut !== 'markdown'
   await ctx.write(`${gap}${isColored ? paint(isHealthy ? 'good' : 'bad', text) : text}\n`)
 }
 
-/** The first to go comes first. */
+/** The columns to drop when the terminal is too narrow, in the order in which they are dropped. */
 const droppableColumns = [
   'roundTripMs',
   'quota',
@@ -94,17 +97,17 @@ const cellFormatter = newTableCellRenderer({ hex: false })
 
 interface StatusText {
   readonly text: string
-  /** Titles of the columns that had no room. */
+  /** The titles of the columns that did not fit. */
   readonly omitted: readonly string[]
 }
 
 interface RenderOptions {
-  /** Without a terminal the lines are as long as they get. */
+  /** The terminal to fit the table to. If undefined, lines can have any length. */
   readonly terminal: Terminal | undefined
   readonly paint: Paint
 }
 
-/** Columns without a value are left out. */
+/** Renders the status table to fit the terminal. Optional columns without any value are omitted. */
 function renderStatusTable(
   rows: readonly StatusRow[],
   { terminal, paint }: RenderOptions,
@@ -146,7 +149,7 @@ const fitsTerminal = (
 ): boolean =>
   !terminal || lines.every((cells) => terminal.textWidth(joinCells(cells)) <= terminal.width)
 
-/** The titles, and the rows; each cell as wide as its column. */
+/** Returns the header and the rows, with each cell padded to the width of its column. */
 function padCells(columns: readonly Column<StatusRow>[], rows: readonly StatusRow[]): string[][] {
   const cells = [
     columns.map(columnTitle),

@@ -1,6 +1,6 @@
-// table.ts: every command there is: its name, a summary, the group that help lists it in, and how
-// to load it. Only the module of the word that was typed is loaded, so that no command pays for
-// the others. The order is the one in which etcdctl makes suggestions.
+// This module lists every command with its name, summary, help group and loader. Only the module of
+// the requested command is loaded, so no command pays for the startup of the others. The order
+// matches the order of etcdctl's suggestions.
 import { type CommandEntry, helpSections } from '../framework/resolve-command.js'
 
 const [kv, browsing, moving, maintenance, concurrency, authentication, utility, server] =

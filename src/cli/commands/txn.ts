@@ -1,5 +1,6 @@
-// txn: one transaction, read from standard input in three sections, each ended by an empty line:
-// what must hold, what is done if it does, what is done if it does not.
+// `tsctl txn` runs one transaction, specified by --if, --then and --else or read from standard
+// input. The input has three sections, each ended by an empty line: the comparisons, the operations
+// to run if all of them succeed, and the operations to run otherwise.
 //
 //   mod("key1") > "0"
 //
@@ -7,7 +8,6 @@
 //
 //   put key1 "created-key1"
 //   put key2 "some extra key"
-//
 import {
   type CommandContext,
   CommandError,
@@ -22,9 +22,11 @@ import { compareWarning, parseOperation } from './txn/operation.js'
 type TxnFlags = FlagsOf<typeof declareFlags>
 
 export interface TxnOptions {
-  /** Say what is expected next. */
+  /** Whether to prompt for each section. */
   interactive: boolean
-  /** The transaction as flags have it; undefined: it is read from standard input. */
+  /**
+   * The transaction from --if, --then and --else, or undefined if it is read from standard input.
+   */
   fromFlags:
     | { compares: readonly string[]; success: readonly string[]; failure: readonly string[] }
     | undefined
@@ -120,7 +122,7 @@ function parseCompareWithWarning(
 }
 
 interface LineReader {
-  /** Lines so far: the number of the last one. */
+  /** The number of lines read so far, which is the number of the current line. */
   count: number
   next(): Promise<IteratorResult<string>>
 }
@@ -136,7 +138,7 @@ function withLineCount(input: AsyncIterator<string>): LineReader {
   return lines
 }
 
-/** What each line up to the next empty one stands for. */
+/** Parses each line up to the next empty line. */
 async function readSection<T>(input: LineReader, parseLine: (line: string) => T | Promise<T>) {
   const items: T[] = []
   for (;;) {

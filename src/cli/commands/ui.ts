@@ -1,6 +1,6 @@
-// ui [key|prefix]: a page in the browser, served from this machine to this machine: keys by level,
-// at every moment that is known, with their history; what takes the space; how the members are; who
-// may do what. It changes nothing unless --write is given.
+// `tsctl ui [key|prefix]` serves a web UI on localhost. The UI browses keys and their history at
+// any known point in time, and shows space usage, member health and permissions. It is read-only
+// unless --write is given.
 import { defineCommand, UsageError } from '../framework/command.js'
 import { parseSafeInt, ValueError } from '../framework/flag-values.js'
 import { fromFlagHelp, parseSourceFlag } from '../framework/sources.js'
@@ -36,7 +36,7 @@ export const uiCommand = defineCommand({
     const server = await serveWebUi(ctx, { sessions, page, port: options.port })
     try {
       await ctx.write(`${server.url}\n`)
-      // The browser takes a moment to come, and finds the answer to its first question.
+      // Prefetch the result of the first request while the browser is starting.
       const { methods } = await sessions.get(undefined)
       methods.start({ includeRows: true }).catch(() => undefined)
       if (ctx.isInteractive) ctx.warn('Ctrl-C ends it. The address works on this machine alone.\n')

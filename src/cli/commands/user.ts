@@ -1,4 +1,4 @@
-// user add|delete|get|list|passwd|grant-role|revoke-role: who may come in, and in which roles.
+// `tsctl user` manages users, their passwords and their roles.
 import { type CommandContext, defineGroup, subcommand, UsageError } from '../framework/command.js'
 import { parseLocalPath } from '../framework/flag-values.js'
 import type { ArgsDeclaration } from '../framework/parse.js'
@@ -16,7 +16,10 @@ function userOptions(commandName: string) {
   })
 }
 
-/** Where the password of a user comes from. A line of input is one word, without a prompt. */
+/**
+ * Where a user's password comes from. `input` reads the first word of a line from standard input
+ * without a prompt, and `nowhere` means that the user has no password.
+ */
 export type PasswordSource = { known: string } | 'nowhere' | 'prompt' | 'input'
 
 export interface UserAddOptions extends UserOptions {
@@ -48,7 +51,10 @@ export function userAddOptions(flags: AddFlags, args: readonly string[]): UserAd
 const passwordSourceOf = ({ interactive }: InteractiveFlags): PasswordSource =>
   interactive ? 'prompt' : 'input'
 
-/** Asks before anything is connected to: a person may take longer than a connection lasts. */
+/**
+ * Obtains the password. It is called before connecting, because the user may take longer to type
+ * than a connection stays open.
+ */
 async function readPassword(
   ctx: CommandContext,
   { user, password }: UserAddOptions,

@@ -1,5 +1,5 @@
-// version: what this build stands in for. The number is that of the etcd tool whose interface it
-// has, because that is what scripts decide by; --version has the version of tsctl, too.
+// `tsctl version` prints the version of the etcd tool that this build is compatible with, because
+// scripts make decisions based on that number. `--version` also prints the version of tsctl.
 import { apiVersion, etcdVersion, tsctlVersion } from '../../protocol/etcd/version.js'
 import { defineCommand } from '../framework/command.js'
 import type { ProgramName } from '../framework/program.js'
@@ -8,12 +8,16 @@ export const versionCommand = defineCommand({
   options: () => undefined,
   async run(ctx) {
     await ctx.write(versionText(ctx.program))
-    // Scripts read the lines of etcdctl; a person wants to know this one, too.
+    // Scripts parse etcdctl's lines on standard output. An interactive user also gets the tsctl
+    // version.
     if (ctx.stderr.isTTY && ctx.program === 'tsctl') ctx.warn(tsctlVersionLine)
   },
 })
 
-/** For --version. The lines of `version` come first: scripts take the number from there. */
+/**
+ * Returns the output of --version. The lines of `version` come first, because scripts read the
+ * number from there.
+ */
 export const fullVersionText = (program: ProgramName): string =>
   `${versionText(program)}${tsctlVersionLine}`
 

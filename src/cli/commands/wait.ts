@@ -1,5 +1,5 @@
-// wait <key>: waits until a key exists, is gone, or has a value. For scripts that start things in
-// order.
+// `tsctl wait <key>` waits until a key exists, is deleted, or has a given value. It is meant for
+// scripts that start services in order.
 
 import type { Connection } from '../../connection/connection.js'
 import { ContextError } from '../../connection/errors.js'
@@ -16,9 +16,9 @@ import { parseShortDurationMs } from '../framework/flag-values.js'
 
 export interface WaitOptions {
   key: string
-  /** Until it is gone, until it exists, or until it has this value. */
+  /** The condition to wait for: the key is deleted, exists (`there`), or has this value. */
   until: 'deleted' | 'there' | { value: string }
-  /** 0: for ever. */
+  /** The maximum time to wait, or 0 for no limit. */
   timeoutMs: number
 }
 
@@ -47,7 +47,8 @@ export const waitCommand = defineCommand({
   async run(ctx, options) {
     const { key, until, timeoutMs } = options
     const timeoutController = new AbortController()
-    // To connect may take longer than a short wait, and is no part of it.
+    // Connecting can take longer than a short --timeout, so the first read is allowed the full dial
+    // timeout.
     const progress = { hasResponse: false, isTimedOut: false }
     let timer: Timer | undefined
     if (timeoutMs > 0) {
@@ -86,7 +87,7 @@ export const waitCommand = defineCommand({
   },
 })
 
-/** False when the wait was ended. */
+/** Returns true once the condition holds, or false if the wait timed out or was aborted. */
 async function waitForCondition(
   connection: Connection,
   { key: name, until }: WaitOptions,
@@ -117,7 +118,7 @@ async function waitForCondition(
       isCompacted = response.compact_revision !== '0'
       if (response.canceled && !isCompacted) throw new Error(response.cancel_reason)
     }
-    // What happened meanwhile is gone already: look again.
+    // After a compaction the missed events are unavailable, so the loop reads the key again.
     if (!isCompacted) return false
   }
 }

@@ -1,5 +1,6 @@
-// watch: prints changes as they happen, runs a command for each, or takes further watches from
-// standard input (-i). It ends when it is interrupted or when the server cancels the watch.
+// `tsctl watch` prints changes as they happen and can run a command for each. With -i, it reads
+// watch requests from standard input. It runs until it is interrupted or the server cancels the
+// watch.
 //
 //   watch [flags] <key> [range_end] [-- command args…]
 import type { WatchResponse } from '../../protocol/etcd/gen/rpc.js'
@@ -49,13 +50,16 @@ export const watchCommand = defineCommand({
     }
     const followOptions = { command, withPrevious: create.prev_kv === true, withTime, onResponse }
     const { isCanceled } = await followWatch(ctx, watch, followOptions).finally(cancelWaitingNotice)
-    // A plain watch has no other end.
+    // A simple watch never finishes by itself, so the server must have canceled it.
     if (ctx.signal.aborted || !(isSimpleWatch || isCanceled)) return
     throw new CommandError('watch is canceled by the server', { exitCode: 5 })
   },
 })
 
-/** These are the messages of the server, which have no time. */
+/**
+ * Rejects --time for the formats that print the server's messages verbatim, since those contain no
+ * time.
+ */
 function checkFormatSupportsTime(format: string): void {
   if (!['fields', 'json', 'protobuf'].includes(format)) return
   throw new UsageError(

@@ -1,5 +1,5 @@
-// pem-file-bun.ts: pem-file.ts for the single executable, whose sockets read such files themselves:
-// that saves loading node:fs.
+// This is the single executable's version of `readPemFile`. Bun's sockets can read such files
+// themselves, which avoids loading node:fs.
 
 declare const Bun: { file(name: string): { readonly size: number } }
 
@@ -7,6 +7,7 @@ export function readPemFile(name: string): Buffer {
   const file = Bun.file(name)
   if (file.size === Number.POSITIVE_INFINITY) throw new Error(`${name} is not a file`)
   const content: unknown = file
-  // It goes to BunSocket alone, which takes either.
+  // The cast is safe because the value is passed only to Bun's socket, which accepts a file or a
+  // Buffer.
   return content as Buffer
 }

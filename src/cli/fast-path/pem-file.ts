@@ -1,8 +1,11 @@
-// pem-file.ts: a file for TLS as it is. The single executable has pem-file-bun.ts in the place of
-// this file (packaging/binary.mjs).
+// This module reads a TLS certificate or key file for the fast path. The single executable replaces
+// it with a Bun-specific version at build time.
 import { readFileSync, statSync } from 'node:fs'
 
-/** Throws for what can be read only once, such as a pipe: whoever comes next needs it, too. */
+/**
+ * Reads a regular file. Throws for anything that can be read only once, such as a pipe, because the
+ * full CLI may need to read it again.
+ */
 export function readPemFile(name: string): Buffer {
   if (!statSync(name).isFile()) throw new Error(`${name} is not a file`)
   return readFileSync(name)

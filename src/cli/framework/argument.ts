@@ -1,10 +1,10 @@
-// argument.ts: the words of the command line, every byte of them. A word is a string, but a key
-// need not be text: a byte that is not part of valid UTF-8 travels inside the string as the lone
-// surrogate U+DC00 + byte, which no decoded text contains, and bytes() gives it back.
+// This module handles command-line arguments without losing bytes. An argument is a string, but an
+// etcd key need not be valid UTF-8. Each invalid byte is therefore stored in the string as the lone
+// surrogate U+DC00 + byte, which decoded text never contains, and `argToBytes` restores it.
 import { readFileSync } from 'node:fs'
 import { quoteGoString } from '../../protocol/etcd/quote.js'
 
-/** The bytes that an argument was typed as. */
+/** Returns the original bytes of a command-line argument. */
 export function argToBytes(text: string): Buffer {
   if (!loneSurrogate.test(text)) return Buffer.from(text)
   const parts: Buffer[] = []
@@ -16,7 +16,7 @@ export function argToBytes(text: string): Buffer {
   return Buffer.concat(parts)
 }
 
-/** An argument that stands for these bytes: the inverse of bytes(). */
+/** Returns the argument string that represents `data`. This is the inverse of `argToBytes`. */
 export function bytesToArg(data: Buffer): string {
   const text = data.toString()
   if (!text.includes('\ufffd') || Buffer.from(text).equals(data)) return text
@@ -34,7 +34,7 @@ export function bytesToArg(data: Buffer): string {
 
 const loneSurrogate = /[\udc80-\udcff]/u
 
-/** Length of the valid UTF-8 character at `at`, 0 when there is none. */
+/** Returns the byte length of the valid UTF-8 character at `offset`, or 0 if there is none. */
 function utf8CharLength(data: Buffer, offset: number): number {
   const maxLength = Math.min(4, data.length - offset)
   for (let size = 1; size <= maxLength; size++) {
@@ -44,13 +44,13 @@ function utf8CharLength(data: Buffer, offset: number): number {
   return 0
 }
 
-/** A word in Go's %q form, as messages show it. */
+/** Quotes an argument for an error message, as Go's %q does. */
 export const goQuote = (text: string): string => quoteGoString(argToBytes(text))
 
 /**
- * The last `words.length` arguments of this process, in the form that bytes() understands. Node
- * replaces what is not UTF-8. Linux keeps the bytes in /proc/self/cmdline; elsewhere the decoded
- * words must do.
+ * Returns the last `args.length` arguments of this process with invalid UTF-8 escaped for
+ * `argToBytes`. Node replaces invalid bytes with U+FFFD, but Linux keeps the originals in
+ * /proc/self/cmdline. On other systems, `args` is returned unchanged.
  */
 export function recoverRawArgs(
   args: readonly string[],
@@ -61,7 +61,7 @@ export function recoverRawArgs(
   if (cmdline === undefined) return args
   const allArgs = splitAtNul(cmdline)
   const rawArgs = allArgs.slice(allArgs.length - args.length)
-  // Something else than the start of this process (a changed title) must not replace what we have.
+  // If the process title was changed, /proc/self/cmdline no longer holds the arguments.
   const isSame = rawArgs.length === args.length && rawArgs.every((data, i) => `${data}` === args[i])
   return isSame ? rawArgs.map(bytesToArg) : args
 }
@@ -96,11 +96,12 @@ const secretFlags = [
 ]
 
 /**
- * What other users see in the list of processes. etcdctl shows passwords there; here a line that
- * may hold one shows its command alone, as soon as the program runs. Undefined: nothing to hide.
+ * Returns a process title that hides the arguments if they may contain a password, or undefined if
+ * there is nothing to hide. Other users can see the arguments in the process list; etcdctl leaves
+ * passwords visible there.
  */
 export function titleWithoutSecrets(args: readonly string[]): string | undefined {
-  // `user add name:password`, with the first word shortened or not.
+  // Also detect `user add name:password`, where `user` may be abbreviated.
   let isUserCommand = false
   let hasColon = false
   let isSecret = false

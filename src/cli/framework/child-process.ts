@@ -1,6 +1,7 @@
-// child.ts: a command that is run for the user (`watch … -- command`, `lock NAME command`). It
-// writes where we write, and reads nothing unless it is told to. How it ended is told in Go's
-// words where etcdctl has the command, and else as a shell tells it.
+// This module runs a command on behalf of the user, as in `watch … -- command` and `lock NAME
+// command`. The child shares our standard output and error, and gets no input by default. A failure
+// is reported with Go's error text for commands that etcdctl also has, and with a shell's exit
+// codes otherwise.
 import { type StdioOptions, spawn } from 'node:child_process'
 import { fstatSync, type Stats } from 'node:fs'
 import { constants } from 'node:os'
@@ -8,6 +9,7 @@ import { isatty } from 'node:tty'
 import { quoteGoString } from '../../protocol/etcd/quote.js'
 import { type CommandContext, CommandError, type Interrupt } from './command.js'
 
+/** How a child process ended, or why it could not be started. */
 export type ChildExit =
   | { kind: 'exit'; code: number }
   | { kind: 'signal'; signal: NodeJS.Signals }
@@ -15,17 +17,18 @@ export type ChildExit =
 
 export interface Child {
   readonly exited: Promise<ChildExit>
-  /** Nothing happens when it has ended. */
+  /** Sends a signal to the child. Does nothing if the child has already exited. */
   kill(signal: NodeJS.Signals): void
 }
 
 export interface ChildOptions {
-  /** Nothing, ours, or this text. */
+  /** The child's standard input: none (the default), our own, or the given bytes. */
   stdin?: 'ignore' | 'inherit' | { text: Uint8Array }
-  /** The first word is a line for the system's shell. */
+  /** Whether the first argument is a command line for the system shell. */
   shell?: boolean
 }
 
+/** Starts a command. A failure to start is reported through `Child.exited`, not thrown. */
 export function startChild(
   [file = '', ...args]: readonly string[],
   env: Readonly<Record<string, string | undefined>>,
@@ -34,12 +37,12 @@ export function startChild(
   const input = typeof stdin === 'string' ? stdin : 'pipe'
   const stdio: StdioOptions = [input, 'inherit', 'inherit', ...inheritedDescriptors()]
   const child = spawn(file, args, { env, shell, stdio })
-  // A command need not read what it gets.
+  // Ignore EPIPE: the command does not have to read its input.
   child.stdin?.on('error', () => undefined)
   if (typeof stdin !== 'string') child.stdin?.end(stdin.text)
   const exited = new Promise<ChildExit>((resolve) => {
     child.on('error', (error) => {
-      // A signal that could not be sent is an error of the child, too, and no end of it.
+      // Node also emits 'error' when a signal cannot be sent, although the child is still running.
       if (child.pid === undefined)
         resolve({ kind: 'unstarted', reason: describeSpawnError(file, error) })
     })
@@ -50,13 +53,15 @@ export function startChild(
   return { exited, kill: (signal) => void child.kill(signal) }
 }
 
-/** So many may be taken when Node has opened its own. */
+/** An upper bound on the file descriptors in use once Node has opened its own. */
 const startupDescriptorsMax = 32
 
 /**
- * What a shell has opened for us as `3>&1` or `9<file`: Node keeps it from children. Node's own are
- * of no type, or pipes with both ends here, and fill the gaps before we open anything. So does
- * executable.ts.
+ * Returns the `stdio` entries for descriptors 3 to 9, so that the child inherits those that the
+ * shell opened for us (`3>&1`, `9<file`); Node does not pass them on by default. Node's own
+ * descriptors are excluded: they have no file type, or are pipes with both ends in this process.
+ * They fill the unused low numbers before we open any file, and the single executable fills them
+ * likewise.
  */
 function inheritedDescriptors(): (number | 'ignore')[] {
   const descriptorStats = Array.from({ length: startupDescriptorsMax }, (_, descriptor) => {
@@ -78,8 +83,9 @@ function inheritedDescriptors(): (number | 'ignore')[] {
 }
 
 /**
- * Runs a command as if the user had started it: it has our input, gets our signals, and when it
- * fails we end as it ended.
+ * Runs a command as if the user had started it directly: it inherits standard input and receives
+ * our signals. If it fails, this throws a `CommandError` with the exit code that a shell would
+ * report.
  */
 export async function runInForeground(
   ctx: Pick<CommandContext, 'onInterrupt' | 'stderr'>,
@@ -100,8 +106,9 @@ export async function runInForeground(
 }
 
 /**
- * A Ctrl-C at a terminal reaches the child by itself, being in our process group; handing it on
- * would make two of it, and to many programs the second one means "at once".
+ * Forwards a signal to the child, except for SIGINT on a terminal. Ctrl-C already reaches the child
+ * through our process group, and many programs treat a second SIGINT as a request to exit
+ * immediately.
  */
 export function forwardSignal(
   signal: Interrupt,
@@ -112,7 +119,7 @@ export function forwardSignal(
   if (signal !== 'SIGINT' || !isOnTerminal) child.kill(signal)
 }
 
-/** Undefined when it went well. */
+/** Describes a failure as Go's os/exec does, or returns undefined if the child succeeded. */
 export function describeChildFailure(exit: ChildExit): string | undefined {
   if (exit.kind === 'unstarted') return exit.reason
   if (exit.kind === 'signal') return `signal: ${goSignalNames[exit.signal] ?? exit.signal}`

@@ -1,6 +1,6 @@
-// run.ts: the real CommandContext of one run: connections that are dialled late and closed at
-// the end, the format that --write-out names, the streams of the process. What the process gives
-// comes in as an argument, so that a test can run every command in its own process.
+// This module builds the real `CommandContext` for one run of a command: connections that are
+// opened lazily and closed at the end, the --write-out format, and the standard streams. The
+// process is passed in as `Io`, so tests can run any command in-process.
 
 import type { Readable } from 'node:stream'
 import type { Connection, ConnectOptions, connect } from '../../connection/connect.js'
@@ -30,10 +30,12 @@ import type { ParsedArgs } from './parse.js'
 import type { ProgramName } from './program.js'
 import { formatDebugSettings, resolveSettings } from './settings.js'
 
-/** What a run may touch of the process that it is in. Tests give streams in memory. */
+/** The parts of the process that a command may use. Tests supply in-memory streams. */
 export interface Io extends HostDeps {
   readonly stdin: Readable & { readonly isTTY?: boolean; setRawMode?(isRaw: boolean): unknown }
-  /** Standard input for whoever reads nothing but bytes, where `stdin` takes longer to open. */
+  /**
+   * Returns standard input as plain chunks, on platforms where that is faster than opening `stdin`.
+   */
   input?(): AsyncIterable<Uint8Array> | undefined
   readonly stdout: OutputStream
   readonly stderr: NodeJS.WritableStream & {
@@ -41,42 +43,43 @@ export interface Io extends HostDeps {
     readonly columns?: number
     readonly writableLength?: number
   }
-  /** Whoever reads standard output reads standard error in the same place. */
+  /** Whether standard output and standard error go to the same destination. */
   readonly isOneOutput?: boolean
-  /** `tsctl`, unless the process was started under the name of one of etcd's tools. */
+  /** The name under which the CLI was invoked. The default is `tsctl`. */
   readonly program?: ProgramName
-  /** Keeps the process alive while it only waits, until the answer is called. */
+  /** Keeps the process alive while it is idle, until the returned function is called. */
   stayAwake(): () => void
   /**
-   * The process ends with the run, so that its connections need no closing: the kernel is faster,
-   * and to the server it looks the same.
+   * Whether to skip closing connections because the process exits after the run. The kernel closes
+   * them faster, and the server sees no difference.
    */
   readonly leavesConnections?: boolean
   /** The result of the command's request, if the fast path has already sent it. */
   readonly fastPathResult?: FastPathResult | undefined
-  /** Stands in for DNS in a test. */
+  /** Replaces the DNS SRV lookup in tests. */
   resolveSrv?(name: string): Promise<readonly SrvRecord[]>
-  /** Stands in for the real connection in a test. */
+  /** Replaces the function that opens connections in tests. */
   readonly connect?: typeof connect
 }
 
-/** Where output goes, shared with main. */
+/** The output state that `main` shares with the running command. */
 export interface OutputState {
-  /** To standard output, or to a pager. */
+  /** Writes to standard output or to the pager. */
   writer: OutputWriter
   isPaged?: boolean
   warn(text: string): void
-  /** Whether --debug is on; known once a command has asked for the global flags. */
+  /** Whether --debug is on. It is set when the command first reads the global flags. */
   isDebug: boolean
-  /** What --color says, likewise. */
+  /** The value of --color. It is set at the same time as `isDebug`. */
   color?: GlobalOptions['color']
-  /** Why the command failed, and what helps: lines for a person. */
+  /** Lines that explain why the command failed and what to do about it. */
   explanation?: string
 }
 
+/** The context of one command run, with the steps that end the run. */
 export interface CommandRun {
   readonly context: CommandContext
-  /** Prints what stands below all results. For a run that has succeeded. */
+  /** Prints the output format's trailer, if any. Call it only after the command has succeeded. */
   finish(): Promise<void>
   close(): Promise<void>
 }
@@ -89,14 +92,15 @@ export function createCommandRun(
   const { env, clock, random, lookup, onInterrupt } = io
   const { writer, warn } = output
   const abortController = new AbortController()
-  // Every call that is under way listens, and there may be any number of those.
+  // Every in-flight RPC adds a listener, and their number is unbounded.
   allowManyListeners(abortController.signal)
   writer.closed.addEventListener('abort', () => abortController.abort())
   const openConnections = new Set<Promise<Connection>>()
   let stopCatching: (() => void) | undefined
   let isStdinUsed = false
 
-  // Late, because commands without a connection do not look at variables and formats at all.
+  // Settings are resolved lazily, because commands without a connection must not depend on
+  // variables or formats.
   const settingsInput = { parsed, env }
   const resolvedSettings = once(() => {
     const resolved = resolveSettings(settingsInput, getCurrentContext())
@@ -124,12 +128,13 @@ export function createCommandRun(
     isStdinUsed = true
     return io.stdin
   }
-  // An answer to a prompt may have been read already, and more with it.
+  // After a prompt, `stdin` may have buffered further input, so keep reading from it.
   const input = () => (isStdinUsed ? undefined : io.input?.()) ?? stdin()
   const writeToStderr = async (text: string): Promise<void> => warn(text)
   const promptPassword = async (prompt?: string): Promise<string> => {
     const { promptPassword: readPassword } = await import('./prompt.js')
-    // A pager would show it too late, and take the answer.
+    // With a pager, prompt on standard error: the pager would show the prompt too late and consume
+    // the reply.
     const write = output.isPaged ? writeToStderr : writer.write
     const runPrompt = (): Promise<string> =>
       readPassword(prompt, { stdin: stdin(), write, onInterrupt })
@@ -154,7 +159,10 @@ export function createCommandRun(
     return pendingFormat
   }
 
-  /** Of the cluster that the flags name: a token of one is none of another. */
+  /**
+   * The auth token shared by connections to the current cluster. It is not valid for other
+   * clusters.
+   */
   const sharedLogin = {}
   /** Only the first connection receives the result of the fast path. */
   let { fastPathResult } = io
@@ -173,7 +181,7 @@ export function createCommandRun(
       env,
       lookup,
       wrapChannel: result && ((channel) => withFastPathResult(channel, result)),
-      // Who comes as somebody else goes elsewhere, as make-mirror does.
+      // Do not share the token with another user or cluster (make-mirror).
       sharedLogin:
         getOptions === defaultConnectOptions && !('user' in overrides) ? sharedLogin : undefined,
       signal: abortController.signal,
@@ -182,7 +190,7 @@ export function createCommandRun(
     try {
       const connection = await pendingConnection
       const { close } = connection
-      // A command that goes on for days may open and close any number of them.
+      // Forget closed connections, because a long-running command may open any number of them.
       return Object.assign(connection, {
         close() {
           openConnections.delete(pendingConnection)
@@ -214,7 +222,8 @@ export function createCommandRun(
     return connection
   }
   async function resolveOtherOptions(cluster: OtherCluster): Promise<ConnectOptions> {
-    // Without a context the flags are for that cluster, too, and a password is asked for once.
+    // Without a context, the flags apply to the other cluster too, so the password is prompted for
+    // only once.
     const usesGlobalFlags = 'endpoints' in cluster && resolvedSettings().context === undefined
     if (usesGlobalFlags) return { ...(await defaultConnectOptions()), ...cluster }
     const { otherClusterConnectOptions } = await import('./other-cluster.js')
@@ -292,7 +301,7 @@ export function createCommandRun(
     signal: abortController.signal,
     catchInterrupts() {
       stopCatching ??= onInterrupt(() => {
-        stopCatching?.() // a second Ctrl-C ends the process, whatever the command is doing
+        stopCatching?.() // a second Ctrl-C terminates the process immediately
         abortController.abort()
       })
     },
@@ -331,7 +340,7 @@ export function createCommandRun(
 const resolveSrv = async (name: string): Promise<readonly SrvRecord[]> =>
   (await import('node:dns/promises')).resolveSrv(name)
 
-/** The function's answer, asked for once. */
+/** Returns a function that calls `compute` on first use and caches the result. */
 function once<T>(compute: () => T): () => T {
   let cached: { value: T } | undefined
   return () => {
@@ -346,7 +355,8 @@ async function resolveFormatSettings(
   io: Io,
 ): Promise<FormatSettings> {
   const { hex, tableStyle, writeOut } = globals
-  // The flag is refused where there are no columns; its variable may be there for other commands.
+  // Formats without columns reject --columns, but ignore its variable, which may be set for other
+  // commands.
   const columns = explicitFlags.has('columns') || hasColumns(writeOut) ? globals.columns : []
   const isTerminal = io.stdout.isTTY === true
   const color = shouldUseColor(globals, io)
@@ -358,17 +368,23 @@ async function resolveFormatSettings(
   return { ...settings, ...(decoding && { decode: decoding.decode, decodedText: decoding.text }) }
 }
 
-/** Of the terminal that output is to fit; undefined: nobody looks, or it is to be etcdctl's. */
+/**
+ * Returns the terminal width to fit the output to, or undefined if there is no terminal or the
+ * output must match etcdctl's.
+ */
 function terminalWidth(io: Io): number | undefined {
   if (io.stdout.isTTY !== true || !isTsctl(io)) return undefined
-  // A terminal without a size has 0 columns.
+  // A terminal of unknown size reports 0 columns.
   return io.stdout.columns || io.stderr.columns || undefined
 }
 
-/** Under other names everything is as it is with those tools. */
+/**
+ * Returns whether the CLI was invoked as tsctl. Under other names, its output matches those
+ * programs exactly.
+ */
 const isTsctl = ({ program = 'tsctl' }: Io): boolean => program === 'tsctl'
 
-/** An error as a person at a terminal sees it. */
+/** Colors the "Error:" prefix of an error text for a terminal. */
 export async function colorizeError(
   text: string,
   { env }: Io,
@@ -379,7 +395,10 @@ export async function colorizeError(
   return text.replace(/^Error:/gm, (prefix) => paint('bad', prefix))
 }
 
-/** The flag decides; else the customary variables; else whether a person is looking. */
+/**
+ * Decides whether to use color: by --color, then NO_COLOR and FORCE_COLOR, then whether standard
+ * output is a terminal.
+ */
 function shouldUseColor({ color }: GlobalOptions, { env, stdout }: Io): boolean {
   if (color !== 'auto') return color === 'always'
   if (env.NO_COLOR) return false

@@ -1,6 +1,6 @@
-// context.ts: what every command is made of. A command declares its words, checks them in a pure
-// options(), and does its work in run() through a CommandContext: the only way to a connection, to
-// the streams and to the clock. main.ts builds the real context; tests build their own.
+// This module defines what a command is. A command declares its arguments and flags, validates them
+// in a pure `options()`, and does its work in `run()`. `run()` reaches connections, streams and the
+// clock only through a `CommandContext`, so tests can supply their own.
 import type { LookupFunction } from 'node:net'
 import type { Readable } from 'node:stream'
 import type { Connection, ConnectOptions } from '../../connection/connect.js'
@@ -20,145 +20,167 @@ import type { ProgramName } from './program.js'
 
 export { argToBytes, bytesToArg, goQuote } from './argument.js'
 
-/** What a run gets of the machine that it is on; commands see it as it is. */
+/** The operating system facilities that are passed through to commands unchanged. */
 export interface HostDeps {
   readonly env: Environment
   readonly clock: Clock
   readonly random: Random
-  /** Snapshot files and data directories; nothing else is read or written. */
+  /** The file system, used for files such as snapshots and data directories. */
   readonly files: Files
-  /** Stands in for the machine's way from a host name to an address, in a test. */
+  /** Replaces the system's host name lookup in tests. */
   readonly lookup?: LookupFunction | undefined
   /**
-   * Calls back at each SIGINT and SIGTERM, which do not end the process until the answer is
-   * called. For commands that have something to give back first: `signal` stays as it is, and
-   * with it the connection.
+   * Calls `callback` on each SIGINT and SIGTERM instead of exiting, until the returned function is
+   * called. It is for commands that must release something first: `signal` is not aborted, so the
+   * connection stays usable.
    */
   onInterrupt(callback: (signal: Interrupt) => void): () => void
 }
 
 export interface CommandContext extends HostDeps {
   /**
-   * The connection that the global flags describe: dialled on first use, then shared. With
-   * `changes` another one, of its own. main closes them all.
+   * Returns the shared connection that the global flags describe, opening it on first use. With
+   * `overrides`, opens a separate connection. All connections are closed when the command ends.
    */
   connect(overrides?: Partial<ConnectOptions>): Promise<Connection>
   /**
-   * Another cluster than that one, with credentials of its own: see other-cluster.ts. The same
-   * place gives the same connection; with `changes` there is another one, of its own.
+   * Returns a shared connection to another cluster, which may have its own credentials. With
+   * `overrides`, opens a separate connection.
    */
   connectTo(cluster: OtherCluster, overrides?: Partial<ConnectOptions>): Promise<Connection>
-  /** Where commands go: --endpoints, or what --discovery-srv finds. */
+  /** Returns the endpoints from --endpoints, or those that --discovery-srv finds. */
   endpoints(): Promise<readonly string[]>
   /**
-   * Where --s3-endpoint says, else `endpoint`, else the context or the variables of AWS's tools.
-   * Nothing is asked yet.
+   * Opens an S3 bucket without sending a request. The server is taken from --s3-endpoint, else
+   * `endpoint`, else the context or the AWS environment variables.
    */
   bucket(name: string, endpoint?: string): Promise<Bucket>
-  /** Whether the user has a context of that name. */
+  /** Returns whether the user has a context (a saved cluster configuration) with this name. */
   hasContext(name: string): Promise<boolean>
   /**
-   * Starts the clock of --command-timeout; each call of the answer gives the call options for the
-   * time that is left. Take it before connect() when the budget covers connecting and
-   * authenticating too, after it when it covers the calls alone.
+   * Starts the --command-timeout timer and returns a function that gives call options with the
+   * remaining time. Call it before `connect()` to include connecting and authenticating in the
+   * timeout, or after it to cover only the RPCs.
    */
   commandBudget(): () => { deadlineMs: number }
-  /** Prints in the format of --write-out. Resolves when the reader has room for more. */
+  /**
+   * Prints a result in the --write-out format. Resolves when standard output can accept more data.
+   */
   print(result: Result): Promise<void>
-  /** Like print(), for answers with a long time between them: see Printing.writeLines(). */
+  /**
+   * Like `print()`, but for results that arrive far apart in time. See `OutputWriter.writeLines()`.
+   */
   printLines(result: Result): Promise<void>
   /**
-   * Prints the answer that undecoded RangeResponses are together, each as it comes. The first one
-   * must have the header in formats that begin with it.
+   * Prints a sequence of encoded RangeResponse messages as one response, streaming each as it
+   * arrives. For formats that begin with the header, the first message must contain it.
    */
   printRange(
     messages: AsyncIterable<Buffer> | Iterable<Buffer>,
     options: RangeOptions,
   ): Promise<void>
   /**
-   * Prints rows of any number in the format of --write-out, each batch when it comes. `simple`
-   * writes a row in the format simple, line feed included: `(out, { key }) => out.line(key)`.
+   * Prints any number of rows in the --write-out format, streaming each batch as it arrives.
+   * `simple` writes one row in the simple format, including the newline: `(out, { key }) =>
+   * out.line(key)`.
    */
   printRows<Row>(
     columns: readonly Column<Row>[],
     batches: Batches<Row>,
     simple: SimpleRowWriter<Row>,
   ): Promise<void>
-  /** Writes to standard output as it is. Resolves when the reader has room for more. */
+  /** Writes raw data to standard output. Resolves when the stream can accept more data. */
   write(data: string | Uint8Array): Promise<void>
-  /** Writes text, line feed included, to standard error. */
+  /** Writes text to standard error. The caller supplies the newline. */
   warn(text: string): void
-  /** All of standard input. */
+  /** Reads standard input to the end. */
   readStdin(): Promise<Buffer>
   /**
-   * One line of standard input, white space around it cut; nothing of it is shown on a terminal.
-   * Without a prompt nothing is written either.
+   * Reads one line from standard input without echo and trims it. Without `prompt`, nothing is
+   * written.
    */
   promptPassword(prompt?: string): Promise<string>
-  /** A person is there to ask: standard input, output and error are all terminals. */
+  /**
+   * Whether standard input, output and error are all terminals, so that the user can be prompted.
+   */
   readonly isInteractive: boolean
   /**
-   * Columns of the terminal that standard output is. Undefined: it is none, or the output is to be
-   * that of etcdctl, however wide.
+   * The terminal width in columns. It is undefined if standard output is not a terminal, or if the
+   * output must match etcdctl's regardless of width.
    */
   readonly width: number | undefined
-  /** Returns the function that colours standard output; it changes nothing if colour is off. */
+  /**
+   * Returns the function that colors text for standard output. It changes nothing if color is off.
+   */
   loadPaint(): Promise<Paint>
-  /** Whoever reads standard output reads standard error in the same place. */
+  /** Whether standard output and standard error go to the same destination. */
   readonly isOneOutput: boolean
-  /** Set by whoever has the terminal to itself: gives it back while a password is asked for. */
+  /**
+   * Set by a command that takes over the terminal. It releases the terminal while `prompt` reads a
+   * password.
+   */
   withTerminalReleased?: <T>(prompt: () => Promise<T>) => Promise<T>
-  /** Asks that person on standard error. */
+  /** Prompts for yes or no on standard error. */
   confirm(question: string): Promise<boolean>
-  /** Standard input piece by piece, for commands that answer while they read. */
+  /** Standard input as chunks, for commands that produce output while they read. */
   readonly input: AsyncIterable<Uint8Array>
-  /** The same for commands that also ask, or read single keys. */
+  /** Standard input as a stream, for commands that also prompt or read single keystrokes. */
   readonly stdin: Stdin
-  /** Standard error itself, for a spinner. `isTTY` says whether a person is watching. */
+  /** The standard error stream, for progress displays. Check `isTTY` before drawing on it. */
   readonly stderr: NodeJS.WritableStream & {
     readonly isTTY?: boolean
     readonly columns?: number
     readonly rows?: number
   }
   /**
-   * Aborted when nobody reads standard output any more and, after catchInterrupts(), at the first
-   * SIGINT or SIGTERM. Without catchInterrupts() those end the process at once, as by default.
+   * Aborted when the reader of standard output goes away and, after `catchInterrupts()`, on the
+   * first SIGINT or SIGTERM. Without `catchInterrupts()`, those signals terminate the process
+   * immediately.
    */
   readonly signal: AbortSignal
   catchInterrupts(): void
   readonly globals: GlobalOptions
-  /** Where the global flags have their values from. */
+  /** The value and origin of each global flag. */
   readonly settings: Settings
-  /** The name that the tool was started under. */
+  /** The name under which the CLI was invoked. */
   readonly program: ProgramName
 }
 
-/** Every command that prints values has this flag. See output/decode.ts. */
+/** The description of --decode, which every command that prints values has. */
 export const decodeHelp = 'decode values: Kubernetes objects as YAML, JSON, text'
 
 export type Stdin = Readable & { readonly isTTY?: boolean; setRawMode?(isRaw: boolean): unknown }
 
-/** What a person or a supervisor ends a process with. */
+/** A signal that a user or a supervisor sends to stop the process. */
 export type Interrupt = 'SIGINT' | 'SIGTERM'
 
 export type Environment = Readonly<Record<string, string | undefined>>
 
-/** What options() may look at beside flags and positionals. */
+/**
+ * The parts of the command line that `options()` may use besides its flags and positional
+ * arguments.
+ */
 export interface CommandLine {
-  /** Every word after `tsctl`, as typed. */
+  /** All arguments after the program name, as typed. */
   readonly argv: readonly string[]
-  /** Positionals that stand before the first `--`; undefined without one. */
+  /** The number of positional arguments before the first `--`, or undefined if there is no `--`. */
   readonly positionalsBeforeSeparator: number | undefined
-  /** Long names of the flags that were given, global ones included: `prev-kv`. */
+  /**
+   * The long names (such as `prev-kv`) of the flags that were set explicitly, including global
+   * flags.
+   */
   readonly explicitFlags: ReadonlySet<string>
-  /** What the flags that were given hold, by their keys. */
+  /** The values of the flags that were set explicitly, by `Flag.key`. */
   readonly values: Readonly<Record<string, unknown>>
   readonly env: Environment
-  /** The name that the tool was started under. */
+  /** The name under which the CLI was invoked. */
   readonly program: ProgramName
 }
 
-/** Words that make no sense. Thrown before anything was done, unless etcdctl is late too. */
+/**
+ * Invalid arguments or flags. It is thrown before the command does anything, except where etcdctl
+ * also checks later.
+ */
 export class UsageError extends Error {
   override readonly name = 'UsageError'
   readonly exitCode: number
@@ -169,7 +191,10 @@ export class UsageError extends Error {
   }
 }
 
-/** A failure at work, where etcdctl has an exit code of its own. Empty: all was said already. */
+/**
+ * A run-time failure with a specific exit code. An empty message means that the failure has already
+ * been printed.
+ */
 export class CommandError extends Error {
   override readonly name = 'CommandError'
   readonly exitCode: number
@@ -181,21 +206,27 @@ export class CommandError extends Error {
 }
 
 /**
- * A command as its module writes it. `Flags` is what the declared options hold, by their camel
- * case name; `Options` is what run() needs.
+ * The definition of a command, as passed to `defineCommand`. `Flags` holds the values of the
+ * declared flags by camel-case name, and `Options` is the input of `run()`.
  */
 export interface CommandSpec<Flags, Options> {
-  /** Words as etcd's server takes them, without the global flags: see parse.ts. */
+  /**
+   * Whether to parse flags as the etcd server does (see `parseServerArgs`), without the global
+   * flags.
+   */
   readonly isServer?: boolean
-  /** What it prints may be long, and is for reading: see pager.ts. */
+  /** Whether the output may be long and should go through a pager on a terminal. */
   readonly isPaged?: boolean
-  /** Absent: neither operands nor flags. */
+  /** Declares the positional arguments and flags. Omit it if the command has neither. */
   declareArgs?(command: ArgsDeclaration): ArgsDeclaration<Flags>
   options(flags: Flags, args: readonly string[], line: CommandLine): Options
   run(ctx: CommandContext, options: Options): Promise<void>
 }
 
-/** A command as main sees it: words checked by prepare() give the work to be done. */
+/**
+ * A command with its type parameters erased. `prepare()` validates the arguments and returns the
+ * function that runs the command.
+ */
 export interface DefinedCommand {
   readonly kind: 'command'
   readonly isServer: boolean
@@ -208,7 +239,10 @@ export interface DefinedCommand {
   ): (ctx: CommandContext) => Promise<void>
 }
 
-/** A word with further words below it: `member list`. Its options are valid below it too. */
+/**
+ * A command that has subcommands, such as `member` in `member list`. The subcommands inherit its
+ * flags.
+ */
 export interface DefinedGroup {
   readonly kind: 'group'
   readonly declareArgs: ArgsDeclarer
@@ -219,11 +253,12 @@ export type CommandNode = DefinedCommand | DefinedGroup
 
 export interface Subcommand {
   readonly summary: string
-  /** etcdctl has no such word in this group. */
+  /** Whether etcdctl lacks this subcommand. */
   readonly isTsctlOnly?: boolean
   readonly command: DefinedCommand
 }
 
+/** Turns a `CommandSpec` into a command that can be put in the command table. */
 export function defineCommand<Flags, Options>(spec: CommandSpec<Flags, Options>): DefinedCommand {
   return {
     kind: 'command',
@@ -231,7 +266,8 @@ export function defineCommand<Flags, Options>(spec: CommandSpec<Flags, Options>)
     isPaged: spec.isPaged === true,
     declareArgs: toArgsDeclarer(spec.declareArgs),
     prepare(flags, args, line) {
-      // The parser fills exactly the options that words() declares, each by its declared type.
+      // The cast is safe: the parser sets exactly the flags that `declareArgs()` declares, with
+      // their declared types.
       const options = spec.options(flags as Flags, args, line)
       return (ctx) => spec.run(ctx, options)
     },
@@ -245,13 +281,16 @@ const toArgsDeclarer =
     return command
   }
 
-/** A command that is a word of a group. */
+/** Defines a subcommand for `defineGroup`. */
 export const subcommand = <Flags, Options>(
   summary: string,
   spec: CommandSpec<Flags, Options>,
 ): Subcommand => ({ summary, command: defineCommand(spec) })
 
-/** `words` adds the options that all words below share; most groups have none. */
+/**
+ * Defines a command group. `declareArgs` declares flags that all subcommands share; most groups
+ * have none.
+ */
 export function defineGroup(
   commands: Readonly<Record<string, Subcommand>>,
   declareArgs?: (command: ArgsDeclaration) => ArgsDeclaration,
@@ -259,14 +298,20 @@ export function defineGroup(
   return { kind: 'group', declareArgs: toArgsDeclarer(declareArgs), commands }
 }
 
-/** A lease ID: signed 64 bits in hexadecimal. `what` opens the message, as commands differ. */
+/**
+ * Parses a lease ID, a signed 64-bit hexadecimal number. `errorPrefix` starts the error message,
+ * which differs between etcdctl's commands.
+ */
 export function parseLeaseId(text: string, errorPrefix = 'bad lease ID arg'): bigint {
   const parseError = hexParseError(text, 'signed')
   if (parseError === undefined) return parseHex(text)
   throw new UsageError(`${errorPrefix} (${parseError}), expecting ID in Hex`)
 }
 
-/** What Go's strconv says about a hexadecimal number; undefined when it is one. */
+/**
+ * Returns the error text of Go's strconv for an invalid 64-bit hexadecimal number, or undefined if
+ * `text` is valid.
+ */
 export function hexParseError(text: string, sign: 'signed' | 'unsigned'): string | undefined {
   const isSigned = sign === 'signed'
   const prefix = `strconv.${isSigned ? 'ParseInt' : 'ParseUint'}: parsing ${goQuote(text)}`
@@ -277,7 +322,7 @@ export function hexParseError(text: string, sign: 'signed' | 'unsigned'): string
   return fits ? undefined : `${prefix}: value out of range`
 }
 
-/** The value of a text that hexProblem() accepts. */
+/** Parses a hexadecimal number that `hexParseError` has accepted. */
 export function parseHex(text: string): bigint {
   const magnitude = BigInt(`0x${text.replace(/^[+-]/, '')}`)
   return text.startsWith('-') ? -magnitude : magnitude

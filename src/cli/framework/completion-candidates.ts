@@ -1,5 +1,6 @@
-// completion-offers.ts: what may stand for the last word of a line. Words and flags come from the
-// declaration that the parser and help read, so that nothing is offered that does not exist.
+// This module computes the shell completion candidates for the last argument of a command line.
+// Commands and flags come from the same declarations that the parser and help use, so every
+// candidate exists.
 import { Command } from 'commander'
 import { globalFlags } from './global-flags.js'
 import type { Flag } from './parse.js'
@@ -11,20 +12,28 @@ export interface Candidate {
   readonly description?: string
 }
 
-/** What has to be looked up: names of contexts, of keys, of members; contexts or files. */
+/**
+ * A kind of candidate that must be looked up at run time. 'sources' means context names and files.
+ */
 export type CandidateLookup = 'contexts' | 'keys' | 'members' | 'sources'
 
 export interface Completions {
-  /** `--write-out=` where its value is typed behind it. */
+  /**
+   * The text to put before each candidate, such as `--write-out=` when completing an attached
+   * value.
+   */
   readonly flagPrefix: string
   readonly candidates: readonly Candidate[] | CandidateLookup
-  /** The command that the line means so far. */
+  /** The command that the preceding arguments resolve to. */
   readonly resolved: ResolvedCommand
 }
 
 export const shellNames = ['bash', 'zsh', 'fish', 'powershell'] as const
 
-/** Flags with few values. One name has the same values wherever it is declared. */
+/**
+ * The values of flags that take one of a fixed set, by flag name. They apply to every command that
+ * declares the flag.
+ */
 export const flagValues: Readonly<Record<string, readonly string[]>> = {
   'write-out': [
     'csv',
@@ -48,7 +57,10 @@ export const flagValues: Readonly<Record<string, readonly string[]>> = {
   'log-level': ['debug', 'info', 'warn', 'error'],
 }
 
-/** The same for flags that mean something else elsewhere, by their command. */
+/**
+ * Overrides of `flagValues` for flags whose meaning depends on the command, by command and flag
+ * name.
+ */
 export const commandFlagValues: Readonly<
   Record<string, Readonly<Record<string, readonly string[]>>>
 > = {
@@ -56,7 +68,10 @@ export const commandFlagValues: Readonly<
   find: { 'sort-by': ['revision', 'size'] },
 }
 
-/** `words` are those behind the name of the tool; the last one is being typed, and may be empty. */
+/**
+ * Returns the candidates for the last of `args`, which is being typed and may be empty. `args` does
+ * not include the program name.
+ */
 export async function completionsFor(
   args: readonly string[],
   table: readonly CommandEntry[],
@@ -80,9 +95,9 @@ const findFlag = (arg: string, { flags }: ResolvedCommand): Flag | undefined =>
   flags.find(({ name, short }) => arg === `--${name}` || arg === `-${short}`)
 
 interface ScanState {
-  /** Behind `--` the words belong to another program. */
+  /** Whether `--` was seen, after which the arguments belong to another program. */
   readonly isAfterSeparator: boolean
-  /** The flag whose value comes next. */
+  /** The flag whose value is the next argument, if any. */
   readonly pendingFlag: Flag | undefined
   readonly operandCount: number
 }
@@ -127,7 +142,9 @@ function flagCandidates({ program, group, node, flags }: ResolvedCommand): reado
   ]
 }
 
-/** Commands, or what may stand as the operand at that place, counted from 0. */
+/**
+ * Returns the subcommands, or the candidates for the positional argument at the zero-based `index`.
+ */
 function operandCandidates(
   { path, node, program }: ResolvedCommand,
   index: number,

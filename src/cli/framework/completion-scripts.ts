@@ -1,9 +1,12 @@
-// completion-scripts.ts: what each shell runs while a person types. It gives tsctl the words so
-// far, and gets a word a line, with what it is for behind a tab. An asterisk alone asks for files,
-// too. One stands behind the word being typed, as some shells pass no empty words on.
+// This module holds the completion script for each shell. A script passes the arguments typed so
+// far to `completion offers` and reads one candidate per line, optionally followed by a tab and a
+// description. A line with only `*` requests file completion as well. The script appends `*` to the
+// argument being typed, because some shells drop empty arguments.
 import type { ProgramName } from './program.js'
 
-/** bash breaks words at `=` and `:`, and completes the part behind. */
+/**
+ * Returns the bash script. bash splits arguments at `=` and `:` and completes only the last part.
+ */
 export const bash = (name: ProgramName): string =>
   `# bash completion for ${name}: source <(${name} completion bash)
 _${name}() {
@@ -19,7 +22,10 @@ _${name}() {
 complete -o default -F _${name} ${name}
 `
 
-/** Sourced, or put into a directory of $fpath as `_tsctl`: then its first use runs it. */
+/**
+ * Returns the zsh script. It can be sourced, or installed as `_tsctl` in a directory of $fpath,
+ * where zsh runs it on first use.
+ */
 export const zsh = (name: ProgramName): string =>
   `#compdef ${name}
 # zsh completion for ${name}: source <(${name} completion zsh)
@@ -60,7 +66,10 @@ end
 complete -c ${name} -f -a '(__${name}_offers)'
 `
 
-/** One result is no array: without `@()`, a single word before would be sent as its letters. */
+/**
+ * Returns the PowerShell script. It needs `@()` because a single result is not an array and would
+ * be passed character by character.
+ */
 export const powershell = (name: ProgramName): string =>
   `# PowerShell completion for ${name}:
 # ${name} completion powershell | Out-String | Invoke-Expression

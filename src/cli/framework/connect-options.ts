@@ -1,15 +1,16 @@
-// connecting.ts: the global flags, turned into what a connection wants to know. Who the user is
-// may have to be asked, and where the endpoints are may have to be looked up in DNS; everything
-// else is a matter of names.
+// This module converts the global flags to `ConnectOptions`. It may have to prompt for a password
+// or look up the endpoints in DNS; all other options are copied from the flags.
 import type { ConnectOptions, TlsSettings } from '../../connection/connect.js'
 import type { DiscoveryDeps } from './discovery.js'
 import type { GlobalOptions } from './global-flags.js'
 
+/** The I/O that `resolveConnectOptions` needs. */
 export interface ConnectOptionsDeps extends DiscoveryDeps {
-  /** The text that a person types at `prompt`, without an echo. */
+  /** Prompts for a password without echoing it. */
   password(prompt: string): Promise<string>
 }
 
+/** Returns the connection options that the global flags describe. */
 export async function resolveConnectOptions(
   globals: GlobalOptions,
   deps: ConnectOptionsDeps,
@@ -28,7 +29,7 @@ export async function resolveConnectOptions(
     maxReceiveBytes: globals.maxRecvBytes,
     tls: {
       ...tlsSettings(globals),
-      // Records that anyone may have forged must lead to a server of that domain.
+      // DNS records can be forged, so the server must have a certificate for the discovery domain.
       serverName: usesDiscovery && !insecureDiscovery ? discoverySrv : undefined,
     },
     user,
@@ -52,7 +53,10 @@ async function discoverLazily(
   return discoverEndpoints(globals, deps)
 }
 
-/** A user without a password goes unnamed: etcdctl does not authenticate then, and so do we. */
+/**
+ * Returns the user name and password, prompting for the password if necessary. Returns undefined if
+ * either is empty, because etcdctl does not authenticate in that case.
+ */
 export async function resolveCredentials(
   { user, password }: Pick<GlobalOptions, 'user' | 'password'>,
   deps: Pick<ConnectOptionsDeps, 'password'>,
@@ -65,7 +69,7 @@ export async function resolveCredentials(
   return secret === '' ? undefined : { name, password: secret }
 }
 
-/** `name:password` at the first colon; without a colon the password is not known yet. */
+/** Splits `name:password` at the first colon. Without a colon, `password` is undefined. */
 function splitUser(user: string): { name: string; password: string | undefined } {
   const colon = user.indexOf(':')
   if (colon < 0) return { name: user, password: undefined }

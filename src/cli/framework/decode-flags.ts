@@ -1,5 +1,6 @@
-// decoding.ts: --decode: what values hold, for every command that prints them; and those that
-// Kubernetes has encrypted, with the configuration of its API server.
+// This module implements --decode and --encryption-provider-config for every command that prints
+// values. The second flag names the Kubernetes API server configuration that is needed to decrypt
+// encrypted values.
 
 import type { Files } from '../../platform/files.js'
 import type { ValueDecoder } from '../output/decode.js'
@@ -12,15 +13,17 @@ export interface DecodeFlags {
 
 export interface DecodeOptions {
   shouldDecode: boolean
-  /** The file of the API server that has the keys of encrypted values. */
+  /** The path of the API server's EncryptionConfiguration file. */
   encryptionConfig?: string
 }
 
+/** The arguments of `option()` that declare --encryption-provider-config. */
 export const encryptionConfigFlag = [
   '--encryption-provider-config <file>',
   "with --decode: the API server's file with the encryption keys",
 ] as const
 
+/** Validates the decode flags and converts them to options. */
 export function decodeOptions({
   decode = false,
   encryptionProviderConfig,
@@ -30,7 +33,10 @@ export function decodeOptions({
   return { shouldDecode: true, encryptionConfig: encryptionProviderConfig }
 }
 
-/** Undefined: nobody has asked for it. @throws UsageError for a file that is no configuration */
+/**
+ * Loads the value decoder, or returns undefined without --decode.
+ * @throws UsageError if the encryption configuration is invalid
+ */
 export async function loadDecoding(
   files: Files,
   { shouldDecode, encryptionConfig }: DecodeOptions,

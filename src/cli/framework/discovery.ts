@@ -1,16 +1,16 @@
-// discovery.ts: endpoints from DNS (--discovery-srv). Two services of the domain are asked for:
+// This module discovers endpoints through DNS (--discovery-srv). It queries two SRV records:
 //
 //   _etcd-client-ssl._tcp.example.com   https://host:port
 //   _etcd-client._tcp.example.com       http://host:port, unless --insecure-discovery=false
 //
-// With --discovery-srv-name N the services are _etcd-client-ssl-N and _etcd-client-N.
+// With --discovery-srv-name N, the services are _etcd-client-ssl-N and _etcd-client-N.
 import { CommandError } from './command.js'
 import type { GlobalOptions } from './global-flags.js'
 
 export interface SrvRecord {
   readonly name: string
   readonly port: number
-  /** The lowest is to be tried first. */
+  /** Records with a lower priority are tried first. */
   readonly priority: number
 }
 
@@ -24,7 +24,9 @@ type DiscoveryOptions = Pick<
   'discoverySrv' | 'discoverySrvName' | 'insecureDiscovery' | 'endpoints'
 >
 
-/** What was found, else --endpoints. Fails when neither service can be asked for. */
+/**
+ * Returns the discovered endpoints, or --endpoints if there are none. Throws if both lookups fail.
+ */
 export async function discoverEndpoints(
   options: DiscoveryOptions,
   { resolveSrv, warn }: DiscoveryDeps,

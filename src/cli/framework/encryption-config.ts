@@ -1,12 +1,16 @@
-// encryption-config.ts: the keys with which Kubernetes has encrypted values, from the configuration
-// file of its API server. Apart from decoding.ts, which a plain `get` loads, too.
+// This module reads the keys that Kubernetes encrypts values with from the API server's
+// configuration file. It is separate from `loadDecoding` so that an ordinary `get` does not load
+// it.
 
 import type { Files } from '../../platform/files.js'
 import { type EncryptionKeys, parseEncryptionKeys } from '../output/manifest.js'
 import { UsageError } from './command.js'
 import { decodeTextFile } from './file-text.js'
 
-/** @throws UsageError */
+/**
+ * Reads the keys from an EncryptionConfiguration file.
+ * @throws UsageError if the file is invalid
+ */
 export async function readEncryptionKeys(files: Files, file: string): Promise<EncryptionKeys> {
   const { parse } = await import('yaml')
   try {

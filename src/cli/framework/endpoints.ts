@@ -1,4 +1,4 @@
-// endpoints.ts: for commands that ask each endpoint or each member of a cluster by itself.
+// This module supports commands that query each endpoint or each cluster member individually.
 
 import type { Connection, ConnectOptions } from '../../connection/connect.js'
 import {
@@ -13,7 +13,7 @@ import type { Member } from '../../protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { type CommandContext, CommandError } from './command.js'
 
-/** Those of --endpoints or, with --cluster, every client URL of every member. */
+/** Returns the endpoints from --endpoints or, with --cluster, every client URL of every member. */
 export async function listEndpoints(
   ctx: CommandContext,
   { cluster }: { cluster: boolean },
@@ -21,7 +21,7 @@ export async function listEndpoints(
   if (!cluster) return ctx.globals.endpoints
   const connection = await ctx.connect().catch((error) => {
     if (!(error instanceof ConnectionError)) throw error
-    // The one place where etcdctl does not tell this failure apart by its exit code.
+    // This is the only case in which etcdctl exits with 1 instead of 2 for a connection failure.
     throw new CommandError(error.message, { exitCode: 1, cause: error })
   })
   try {
@@ -34,7 +34,7 @@ export async function listEndpoints(
   }
 }
 
-/** A connection to one endpoint only, closed when the work is done. */
+/** Calls `action` with a connection to a single endpoint, and closes the connection afterwards. */
 export async function withEndpoint<T>(
   ctx: CommandContext,
   endpoint: string,
@@ -49,25 +49,29 @@ export async function withEndpoint<T>(
   }
 }
 
-/** A connection that cannot even be made (bad TLS files, a wrong password) fails for all. */
+/**
+ * Returns whether an error has its own exit code and should end the command. A connection that
+ * cannot be set up (bad TLS files, a wrong password) would fail for every endpoint.
+ */
 export const isFatal = (error: unknown): boolean => error instanceof Error && 'exitCode' in error
 
 export const errorMessage = (error: unknown): string =>
   error instanceof Error ? error.message : String(error)
 
-/** Since `startMs` of the clock, in nanoseconds. */
+/** Returns the nanoseconds since `startMs`, a value of `ctx.clock.now()`. */
 export const elapsedNs = (ctx: CommandContext, startMs: number): bigint =>
   BigInt(Math.round((ctx.clock.now() - startMs) * 1e6))
 
 interface SurveyOptions {
   timeoutMs: number
-  /** Whom to ask when the cluster does not tell who its members are. */
+  /** The members to query if the cluster does not return its member list. */
   fallbackMembers?: readonly Member[] | undefined
 }
 
 /**
- * How every member is, in the order in which the cluster lists them.
- * @throws CommandError where the endpoints are of several clusters, which says where each belongs
+ * Returns the state of every member, in the order of the member list.
+ * @throws CommandError if the endpoints belong to different clusters; the message lists the cluster
+ * of each
  */
 export async function surveyMembers(
   ctx: CommandContext,
@@ -82,7 +86,7 @@ export async function surveyMembers(
   return views
 }
 
-/** Any member tells, with or without a leader. */
+/** Lists the members with a serializable request, which works without a leader. */
 async function listMembers(
   ctx: CommandContext,
   { timeoutMs, fallbackMembers }: SurveyOptions,
@@ -98,7 +102,7 @@ async function listMembers(
     }
   }
   try {
-    // Without a leader nobody can log in, so that is done only where the list is refused.
+    // Authentication needs a leader, so log in only if the anonymous request is rejected.
     return await listAs({ user: undefined, token: undefined }).catch((error) => {
       if (error instanceof EtcdError && error.code === 'userEmpty') return listAs({})
       throw error

@@ -1,5 +1,6 @@
-// plans.ts: how every command that changes many keys goes about it: it says what it would do, asks
-// before it deletes, writes without overwriting anybody's work, and tells how to undo it.
+// This module executes a plan: the set of changes that a bulk command such as `import`, `copy` or
+// `rollback` wants to make. It validates the plan or prints it for --dry-run, confirms deletions,
+// writes without overwriting concurrent changes, and prints the command that undoes the result.
 import type { Connection } from '../../connection/connect.js'
 import type { KeyRange } from '../../connection/key-range.js'
 import { applyChanges, findDeniedKey } from '../../data/keyspace/apply.js'
@@ -30,6 +31,7 @@ export interface PlanFlags {
   leases: LeaseRule
 }
 
+/** Declares the flags of `PlanFlags`. */
 export const declarePlanFlags = <Flags>(command: ArgsDeclaration<Flags>) =>
   command
     .option('--dry-run', 'only print what would change', false)
@@ -48,41 +50,52 @@ function parseLeaseRule(text: string): LeaseRule {
   throw new ValueError(`must be one of ${leaseRules.join(', ')}`)
 }
 
+/** The changes that a bulk command wants to make, and the cluster to make them in. */
 export interface Plan {
-  /** The cluster that is written to, as the question names it. */
+  /** The name of the target cluster, for the confirmation prompt. */
   target: string
-  /** Where that is, unless it is the cluster that the flags name. */
+  /** The target cluster, if it is not the one that the global flags describe. */
   otherCluster?: OtherCluster | undefined
   connection: Connection
-  /** To change what is there is what the command is for: nobody needs to hear how much it is. */
+  /**
+   * Whether the command exists to replace values, as `edit` does. It suppresses the notice of how
+   * many values change.
+   */
   expectsOverwrites?: boolean
-  /** Every difference, the same each time. */
+  /**
+   * Yields the planned changes in batches. It is called several times and must yield the same
+   * changes each time.
+   */
   changes(): AsyncIterable<readonly PlanItem[]>
   /**
-   * Seconds that a lease of the source lives; undefined: nobody knows any more. Without it the
-   * leases are those of the target itself, and keys keep them.
+   * Returns the TTL in seconds of a lease in the source, or undefined if it is unknown. If the
+   * function itself is undefined, the leases belong to the target and the keys keep them.
    */
   ttlOf: ((lease: bigint) => Promise<number | undefined>) | undefined
 }
 
 interface PlanSummary {
   written: number
-  /** Of them, those with a value that is there now. */
+  /** How many of the written keys already exist. */
   replaced: number
   deleted: number
   omitted: Record<SkipReason, number>
-  /** The first keys that would be deleted. */
+  /** The first `listedKeysMax` keys that would be deleted. */
   deletions: Buffer[]
-  /** Why the context does not allow it. */
+  /** The error from the context's guard, if it forbids the plan. */
   guardError: Error | undefined
 }
 
-/** Named in a question. */
+/** The maximum number of keys listed in a prompt or an error. */
 const listedKeysMax = 10
 
-/** Servers take requests of 1.5 MiB unless they are told otherwise. */
+/** The default request size limit of an etcd server. */
 const requestBytesMax = 1.5 * 1024 * 1024
 
+/**
+ * Validates a plan, confirms its deletions and applies it. With --dry-run, prints it instead of
+ * applying it.
+ */
 export async function executePlan(
   ctx: CommandContext,
   plan: Plan,
@@ -100,7 +113,7 @@ export async function executePlan(
     const values = replaced === 1 ? '1 existing value' : `${replaced} existing values`
     ctx.warn(`this changes ${values}\n`)
   }
-  // Before the first write, not in the middle.
+  // Fail before the first write rather than partway through.
   if (summary.guardError !== undefined) throw summary.guardError
   await requireWritePermission(ctx, plan)
   if (deleted > 0) await confirmDeletions(ctx, summary, { plan, isSure: flags.yes })
@@ -135,7 +148,10 @@ async function printPlan(ctx: CommandContext, plan: Plan, { diff }: PlanFlags): 
   await ctx.printRows(columns, rows(), newChangeWriter(valueDiff, await ctx.loadPaint()))
 }
 
-/** Everything that can be refused is refused here, before the first write. */
+/**
+ * Counts the changes. It throws, before anything is written, if a value is too large or the TTL of
+ * a lease is unknown.
+ */
 async function summarizePlan(ctx: CommandContext, plan: Plan): Promise<PlanSummary> {
   const omitted = { leased: 0, extra: 0, there: 0, newer: 0 }
   const counts = { written: 0, replaced: 0, deleted: 0, omitted }
@@ -172,10 +188,13 @@ async function summarizePlan(ctx: CommandContext, plan: Plan): Promise<PlanSumma
   return summary
 }
 
-/** A user may be allowed to write some of the keys. Then none is written. */
+/**
+ * Throws unless the user may write every key of the plan, so that a plan is never partly applied
+ * for lack of permission.
+ */
 async function requireWritePermission(ctx: CommandContext, plan: Plan): Promise<void> {
   const callOptions = { deadlineMs: ctx.globals.commandTimeoutMs }
-  // Where there are users, only administrators get an answer.
+  // With authentication enabled, only administrators may call AuthStatus, so a failure is ignored.
   const authStatus = await plan.connection.auth.authStatus(callOptions).catch(() => undefined)
   if (authStatus?.enabled === false) return
   const deniedKey = await findDeniedKey(plan.connection, effectiveChanges(plan), callOptions)
@@ -185,8 +204,9 @@ async function requireWritePermission(ctx: CommandContext, plan: Plan): Promise<
 }
 
 /**
- * Fixes the revision of a source, so that each reading of a plan sees the same state. It asks only
- * for keys of the plan, because a user may be allowed to read nothing else.
+ * Pins the revision of a source (a cluster or file to read keys from), so that every pass over a
+ * plan sees the same state. It queries only `ranges`, because the user may not be allowed to read
+ * other keys.
  */
 export async function pinRevision(
   source: Pick<Source, 'counts'>,
@@ -195,7 +215,10 @@ export async function pinRevision(
   await source.counts(ranges)
 }
 
-/** With --prune a source without keys, as by a wrong name, would delete all that is there. */
+/**
+ * Throws if the source has no keys under the prefix. With --prune, an empty source (after a typo,
+ * for example) would delete every key in the target.
+ */
 export async function requireNonEmptySource(
   source: Pick<Source, 'name' | 'counts'>,
   directory: KeyDirectory,
@@ -207,7 +230,7 @@ export async function requireNonEmptySource(
   throw new CommandError(`${message}; to delete them all use \`tsctl del\``, { exitCode: 1 })
 }
 
-/** What is said of one key, and of several. */
+/** The singular and plural forms of a message about keys. */
 type PluralForms = readonly [one: string, many: string]
 
 const formatKeyCount = (count: number, [singular, plural]: PluralForms): string =>

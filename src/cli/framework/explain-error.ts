@@ -1,5 +1,6 @@
-// explanation.ts: the line that stands above the error of a command: what failed, why, and what to
-// do. The words are those of connection/diagnosis.ts. Loaded after a failure, and by `doctor`.
+// This module builds the explanation that is printed above a command's error: what failed, why, and
+// what to do. It probes the cluster where the error alone is not enough, and takes the texts from
+// the connection diagnosis. It is loaded only after a failure and by `doctor`.
 
 import {
   assessQuorum,
@@ -18,18 +19,24 @@ import type { CommandContext } from './command.js'
 import { tlsSettings } from './connect-options.js'
 import { formatSuggestedCommand, quoteForLocalShell } from './suggested-command.js'
 
-/** Of each question that follows: a person has waited for the whole time limit already. */
+/**
+ * The timeout of each probe. It is short because the user has already waited for the command to
+ * time out.
+ */
 const probeTimeoutMs = 500
 
-/** A server that takes a connection and says nothing for so long is not slow. */
+/**
+ * A server that accepts a connection and stays silent for this long is considered hung rather than
+ * slow.
+ */
 const hangsAfterMs = 2000
 
-/** Endpoints often fail for one reason each; more lines than this help nobody. */
+/** Each endpoint may fail for a different reason, but more lines than this are not useful. */
 const linesMax = 3
 
 /**
- * Empty where the error, or what was printed before it, says all there is to say. That time ran out
- * is not all.
+ * Returns the lines that explain `error`, or '' if there is nothing to add. An error with an empty
+ * message has already been reported, and is explained only if it is a timeout.
  */
 export async function explainError(error: unknown, ctx: CommandContext): Promise<string> {
   if (error instanceof Error && error.message === '' && !hasCode(error, deadlineCodes)) return ''
@@ -40,7 +47,7 @@ export async function explainError(error: unknown, ctx: CommandContext): Promise
     user: user.replace(/:.*/s, '') || 'of this certificate',
   }
   const errorSymptoms = diagnoseError(error, facts)
-  // A server that had not answered yet when the time was over may only have needed more of it.
+  // A server that had not responded by the deadline may only have needed more time.
   const mayBeSlow = ({ symptom }: Observation): boolean =>
     symptom === 'noAnswer' || (symptom === 'silent' && commandTimeoutMs < hangsAfterMs)
   const needsProbe = errorSymptoms.every(mayBeSlow) && hasCode(error, timeoutCodes)
@@ -63,7 +70,7 @@ export async function explainError(error: unknown, ctx: CommandContext): Promise
     .join('')
 }
 
-/** With what the error does not say by itself. */
+/** Probes the cluster to add details that the error itself does not contain. */
 async function addDetails(
   symptom: Observation,
   endpoints: readonly string[],
@@ -93,7 +100,7 @@ const hasCode = (error: unknown, codes: ReadonlySet<string>): boolean =>
     (error instanceof AggregateError && error.errors.some((inner) => hasCode(inner, codes))) ||
     hasCode(error.cause, codes))
 
-/** Names of errors of a cluster that did not get to answer. */
+/** The codes of errors that mean that the cluster did not respond in time. */
 const timeoutCodes: ReadonlySet<string> = new Set([
   'deadlineExceeded',
   'noLeader',
@@ -109,11 +116,11 @@ interface Failure {
   readonly endpoints: readonly string[]
   readonly facts: Observation['facts']
   readonly error: unknown
-  /** What the error says by itself. */
+  /** The symptoms that were derived from the error alone. */
   readonly errorSymptoms: readonly Observation[]
 }
 
-/** The endpoints were reached, and the answer did not come: only the members know why. */
+/** Queries the members to find out why a request to a reachable endpoint got no response. */
 async function memberSymptoms(
   ctx: CommandContext,
   { endpoints, facts, error, errorSymptoms }: Failure,
@@ -128,7 +135,7 @@ async function memberSymptoms(
   }
   const [reason] = assessQuorum(members).observations.filter(({ isTolerated }) => !isTolerated)
   if (reason !== undefined) return [{ ...reason, facts: { ...facts, ...reason.facts } }]
-  // The cluster may have got a leader meanwhile; then the error itself says it best.
+  // The cluster may have elected a leader since; the "no leader" error then needs no explanation.
   return hasCode(error, noLeaderCodes) ? [] : [{ symptom: 'tooSlow', facts }]
 }
 
@@ -138,7 +145,10 @@ const endpointSymptoms = (
 ): readonly Observation[] =>
   views.flatMap(({ endpoint: where, error }) => diagnoseError(error, { ...facts, where }))
 
-/** Fills {tsctl}, {root} and {anyone} in the text of a remedy, with the flags of this cluster. */
+/**
+ * Replaces {tsctl}, {root} and {anyone} in a remedy with a tsctl command line for this cluster, run
+ * as the current user, as root, and without a user, respectively.
+ */
 export function expandCommandPlaceholders(text: string, ctx: CommandContext): string {
   return text
     .replaceAll('{tsctl}', () => formatSuggestedCommand([], ctx))
@@ -146,7 +156,7 @@ export function expandCommandPlaceholders(text: string, ctx: CommandContext): st
     .replaceAll('{anyone}', () => formatSuggestedCommand([], settingsAsUser('', ctx)))
 }
 
-/** The same cluster for another user. */
+/** Returns the settings of the same cluster with a different user. */
 function settingsAsUser(
   user: string,
   { settings, env }: CommandContext,
@@ -157,7 +167,7 @@ function settingsAsUser(
   return { settings: { ...settings, all }, env }
 }
 
-/** With the command that gives the permission that was missing. */
+/** Adds the command that grants the missing permission to a "permission denied" symptom. */
 async function withGrantCommand(symptom: Observation, ctx: CommandContext): Promise<Observation> {
   const { user = '', kind, key, end } = symptom.facts
   if (symptom.symptom !== 'permissionDenied' || kind === undefined || key === undefined)
@@ -184,7 +194,10 @@ async function withGrantCommand(symptom: Observation, ctx: CommandContext): Prom
 
 const roleTimeoutMs = 1000
 
-/** Users may ask what they are. Undefined: no role yet. */
+/**
+ * Returns the user's first role, or undefined if it has none. etcd lets every user read their own
+ * roles.
+ */
 async function fetchFirstRole(name: string, ctx: CommandContext): Promise<string | undefined> {
   const { auth } = await ctx.connect()
   return (await auth.userGet({ name }, { deadlineMs: roleTimeoutMs })).roles[0]

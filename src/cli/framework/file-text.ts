@@ -1,6 +1,7 @@
-// file-text.ts: the text of a file that people write, which editors and shells of Windows save in
-// other encodings than UTF-8. UTF-16 is read when it says so in its first two bytes, as by etcd. An
-// older code page cannot be told from another, so such a file is refused rather than misread.
+// This module decodes hand-written text files, which Windows editors and shells often save in
+// encodings other than UTF-8. As in etcd, UTF-16 is accepted if it has a byte-order mark. Legacy
+// code pages cannot be distinguished from one another, so such files are rejected rather than
+// misread.
 import { UsageError } from './command.js'
 
 const byteOrderMarks = [
@@ -8,7 +9,10 @@ const byteOrderMarks = [
   { encoding: 'utf-16be', bytes: [0xfe, 0xff] },
 ] as const
 
-/** @throws UsageError naming the file and its encoding */
+/**
+ * Decodes the content of a text file.
+ * @throws UsageError that names the file and its likely encoding
+ */
 export function decodeTextFile(content: Buffer, file: string): string {
   const encoding = byteOrderMarks.find(({ bytes }) =>
     bytes.every((byte, index) => content[index] === byte),
@@ -18,7 +22,7 @@ export function decodeTextFile(content: Buffer, file: string): string {
     throw new UsageError(`${file} is not UTF-8 text: ${reason}; save it as UTF-8`, 1)
   }
   try {
-    // A mark in front is left out.
+    // TextDecoder strips a leading byte-order mark.
     return new TextDecoder(encoding?.encoding ?? 'utf-8', { fatal: true }).decode(content)
   } catch {
     const line = firstInvalidLine(content)
@@ -27,7 +31,7 @@ export function decodeTextFile(content: Buffer, file: string): string {
   }
 }
 
-/** The first that is not UTF-8, counted from one. */
+/** Returns the one-based number of the first line that is not valid UTF-8. */
 function firstInvalidLine(content: Buffer): number {
   const lines = content.toString('latin1').split('\n')
   const isInvalid = (line: string): boolean => {

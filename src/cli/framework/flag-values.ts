@@ -1,6 +1,6 @@
-// values.ts: the values that flags hold, read as Go reads them, because scripts were written
-// against etcdctl: `--rev 0x10`, `--dial-timeout 1m30s`, `--endpoints '"a,b",c'`. Each reader is
-// given to commander as the parser of an option, and each throws a ValueError with Go's own words.
+// This module parses flag values as Go does, because existing scripts were written for etcdctl:
+// `--rev 0x10`, `--dial-timeout 1m30s`, `--endpoints '"a,b",c'`. Each function can be passed to
+// commander as an option's parser, and throws a `ValueError` with Go's error text.
 import {
   goUnits,
   type ParsedDuration,
@@ -9,7 +9,7 @@ import {
 } from '../../protocol/etcd/duration.js'
 import { goQuote } from './argument.js'
 
-/** Why a text is not a value of its kind. The parser puts flag and text in front. */
+/** An invalid flag value. The parser prefixes the message with the flag and the value. */
 export class ValueError extends Error {
   override readonly name = 'ValueError'
 }
@@ -35,13 +35,16 @@ export function parseBool(text: string): boolean {
   return value
 }
 
-/** Where a command works on files in place, which a bucket does not allow. */
+/** Rejects s3:// URLs, for commands that modify files in place, which S3 does not allow. */
 export function parseLocalPath(text: string): string {
   if (!/^s3:/i.test(text)) return text
   throw new ValueError('it has to be on this machine, and cannot be in a bucket')
 }
 
-/** A signed 64-bit number: decimal, 0x, 0o or leading 0, 0b, `_` between digits. */
+/**
+ * Parses a signed 64-bit integer in Go syntax: decimal, 0x, 0o or a leading 0, or 0b, with optional
+ * `_` between digits.
+ */
 export function parseInt64(text: string): bigint {
   const [, sign = '', digits = ''] = /^([+-]?)(.*)$/s.exec(text) ?? []
   const absoluteValue = parseMagnitude('ParseInt', text, digits)
@@ -50,7 +53,7 @@ export function parseInt64(text: string): bigint {
   return value
 }
 
-/** An unsigned 64-bit number, written like int64 but without a sign. */
+/** Parses an unsigned 64-bit integer in the syntax of `parseInt64`, without a sign. */
 export function parseUint64(text: string): bigint {
   const value = parseMagnitude('ParseUint', text, text)
   if (value !== BigInt.asUintN(64, value))
@@ -58,7 +61,7 @@ export function parseUint64(text: string): bigint {
   return value
 }
 
-/** A number that is counted with: an int64 that a double holds exactly. */
+/** Parses an int64 that must fit in a JavaScript safe integer. */
 export function parseSafeInt(text: string): number {
   const value = parseInt64(text)
   if (BigInt(Number(value)) !== value || !Number.isSafeInteger(Number(value))) {
@@ -67,7 +70,7 @@ export function parseSafeInt(text: string): number {
   return Number(value)
 }
 
-/** A number that is counted with and has no sign: Go's uint. */
+/** Parses a Go uint that must fit in a JavaScript safe integer. */
 export function parseSafeUint(text: string): number {
   const value = parseUint64(text)
   if (value > BigInt(Number.MAX_SAFE_INTEGER)) {
@@ -76,7 +79,7 @@ export function parseSafeUint(text: string): number {
   return Number(value)
 }
 
-/** Decimal only, the whole text, as positionals are read. */
+/** Parses a signed 64-bit integer in decimal only, as etcdctl parses positional arguments. */
 export function parseDecimalInt64(text: string): bigint {
   if (!/^[+-]?[0-9]+$/.test(text)) throw strconvError('ParseInt', text, 'invalid syntax')
   const value = BigInt(text.replace(/^\+/, ''))
@@ -105,20 +108,29 @@ function parseMagnitude(goFunction: string, text: string, digits: string): bigin
 const strconvError = (goFunction: string, text: string, cause: string): ValueError =>
   new ValueError(`strconv.${goFunction}: parsing ${goQuote(text)}: ${cause}`)
 
-/** Go's durations end at 2^63 nanoseconds, some 292 years. */
+/** The largest Go duration: 2^63 nanoseconds, about 292 years. */
 const durationMaxMs = 2 ** 63 / 1e6
 
-/** For the flags of etcd and etcdctl, with Go's units only: `300ms`, `1.5s`, `2m3s`, `0`. */
+/**
+ * Parses a duration for the flags of etcd and etcdctl, with Go's units only: `300ms`, `1.5s`,
+ * `2m3s`, `0`.
+ */
 export const parseGoDurationMs = (text: string): number =>
   checkedDurationMs(text, parseDuration(text, goUnits), durationMaxMs)
 
-/** For tsctl's own timeouts and TTLs: also `1d` and `2w`, and a bare number counts seconds. */
+/**
+ * Parses a duration for tsctl's own timeouts and TTLs. It also accepts `1d` and `2w`, and a bare
+ * number means seconds.
+ */
 export function parseShortDurationMs(text: string): number {
   const withUnit = /^\d+(\.\d+)?$/.test(text) ? `${text}s` : text
   return checkedDurationMs(withUnit, parseDuration(withUnit, tsctlUnits), durationMaxMs)
 }
 
-/** For the flags of backups. The unit is required: `--keep-for 14` must not mean 14 seconds. */
+/**
+ * Parses a duration for the backup flags. The unit is required, because `--keep-for 14` must not
+ * mean 14 seconds.
+ */
 export const parseLongDurationMs = (text: string): number =>
   checkedDurationMs(text, parseDuration(text, tsctlUnits), Number.POSITIVE_INFINITY)
 
@@ -133,7 +145,7 @@ function checkedDurationMs(text: string, parsed: ParsedDuration, maxMs: number):
   throw new ValueError(`time: invalid ${duration}`)
 }
 
-/** A list: one record of comma separated values, `"` around an element that holds a comma. */
+/** Parses a list as one CSV record. An element that contains a comma is enclosed in `"`. */
 export function parseCsvList(text: string): readonly string[] {
   const items: string[] = []
   let offset = 0

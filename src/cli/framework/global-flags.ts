@@ -1,8 +1,9 @@
-// global-flags.ts: the flags that every command takes, as data: what they are called, what they
-// hold, what they mean. Parser, environment, `options` and --debug all read this one list.
+// This module lists the flags that every command accepts, with their types, defaults and
+// descriptions. The parser, the environment lookup, `tsctl options` and --debug all use this list.
 //
-// Each has a variable: ETCDCTL_ and its name in capitals, `_` for `-`. Those of the last group are
-// ours; etcdctl does not know them. --context has one of a name of its own, TSCTL_CONTEXT.
+// Each flag has an environment variable: ETCDCTL_ followed by its name in upper case, with `_` for
+// `-`. The exception is --context, which uses TSCTL_CONTEXT. The flags from --table-style onward do
+// not exist in etcdctl.
 import type { GuardRules } from '../../connection/guard.js'
 import {
   parseBool,
@@ -13,19 +14,24 @@ import {
 } from './flag-values.js'
 import type { Flag } from './parse.js'
 
-/** The flags with their values, after command line, environment and defaults. */
+/**
+ * The effective values of the global flags, after applying the command line, the environment and
+ * the defaults.
+ */
 export interface GlobalOptions {
   readonly endpoints: readonly string[]
   readonly writeOut: string
   readonly tableStyle: 'ascii' | 'unicode'
   readonly color: 'auto' | 'always' | 'never'
-  /** Empty: all of them. */
+  /** The columns to print. An empty list means all columns. */
   readonly columns: readonly string[]
   readonly hex: boolean
   readonly debug: boolean
   readonly dialTimeoutMs: number
   readonly commandTimeoutMs: number
-  /** snapshot save has a deadline only when --command-timeout or its variable was given. */
+  /**
+   * Whether --command-timeout was set explicitly. `snapshot save` has a deadline only in that case.
+   */
   readonly isCommandTimeoutSet: boolean
   readonly keepaliveTimeMs: number
   readonly keepaliveTimeoutMs: number
@@ -34,7 +40,10 @@ export interface GlobalOptions {
   readonly insecureTransport: boolean
   readonly insecureDiscovery: boolean
   readonly insecureSkipTlsVerify: boolean
-  /** Undefined: not given. An empty name, given, is refused when the connection is made. */
+  /**
+   * The path is undefined if the flag was not set. An explicitly empty path is rejected when
+   * connecting.
+   */
   readonly cert: string | undefined
   readonly key: string | undefined
   readonly cacert: string | undefined
@@ -43,9 +52,9 @@ export interface GlobalOptions {
   readonly authJwtToken: string
   readonly discoverySrv: string
   readonly discoverySrvName: string
-  /** Empty: see bucketSettings(). */
+  /** The URL of the S3 server. If it is empty, the AWS environment variables and defaults apply. */
   readonly s3Endpoint: string
-  /** The name that was given; for the context that counts see contexts/. */
+  /** The value of --context. The context that is actually in effect is `Settings.context`. */
   readonly context: string
 }
 
@@ -53,13 +62,13 @@ export type GlobalFlagKey = Exclude<keyof GlobalOptions, 'commandTimeoutGiven'>
 
 export interface GlobalFlag extends Flag {
   readonly key: GlobalFlagKey
-  /** As help names the kind of value; undefined for a boolean. */
+  /** The name of the value's type in help, or undefined for a boolean flag. */
   readonly placeholder: string | undefined
-  /** As help and --debug write it. */
+  /** The default value as help and --debug print it. */
   readonly defaultText: string
   readonly description: string
   readonly default: GlobalOptions[GlobalFlagKey]
-  /** Its value is nobody's business: --debug does not show it. */
+  /** Whether the value is masked in output such as that of --debug. */
   readonly isSecret: boolean
 }
 
@@ -81,8 +90,8 @@ function valueFlag(
   description: string,
   { short, isSecret = false }: { short?: string; isSecret?: boolean } = {},
 ): GlobalFlag {
-  // The reader of a flag gives the type of its key, and its default is what it would read:
-  // test/commands/global-flags.test.ts goes through all of them.
+  // The cast assumes that the default has the type of the flag's key; a test checks this for every
+  // flag.
   const value = kind.default as GlobalOptions[GlobalFlagKey]
   return { name, key, short, isBoolean: false, ...kind, description, default: value, isSecret }
 }
@@ -105,7 +114,7 @@ const durationKind = (defaultSeconds: number) => ({
 
 const sizeKind = { placeholder: 'int', parse: parseSafeInt, defaultText: '0', default: 0 }
 
-/** Repeating the flag adds to the list; its first word replaces the default. */
+/** A list flag. The first occurrence replaces the default, and later ones append. */
 const listKind = (defaultText = '') => ({
   placeholder: 'strings',
   parse: (arg: string, previous: unknown): readonly string[] =>
@@ -238,39 +247,48 @@ export const globalFlags: readonly GlobalFlag[] = [
   valueFlag('context', 'context', stringKind(), 'name of the cluster to use: see help context'),
 ]
 
+/** Returns the name of the environment variable for a global flag. */
 export function envVariableName(name: string): string {
   if (name === 'context') return 'TSCTL_CONTEXT'
   return `ETCDCTL_${name.toUpperCase().replaceAll('-', '_')}`
 }
 
-/** What is known of one cluster by its name: settings of these flags, and what has no flag. */
+/**
+ * A context: a named cluster configuration with values for the global flags and a few settings that
+ * have no flag.
+ */
 export interface ClusterContext {
   readonly name: string
-  /** Named for this command, by --context or TSCTL_CONTEXT; else the one that `use` chose. */
+  /**
+   * Whether the context was named by --context or TSCTL_CONTEXT, rather than selected by `context
+   * use`.
+   */
   readonly isExplicit: boolean
-  /** As the flags would read them, by their keys. */
+  /** The parsed values of the global flags, by key. */
   readonly values: Readonly<Partial<Record<GlobalFlagKey, unknown>>>
-  /** Prints the password of the user. */
+  /** A shell command that prints the user's password. */
   readonly passwordCommand: string | undefined
-  /** Folder of the backup that follows the cluster. */
+  /** The directory in which `backup follow` keeps the backup of this cluster. */
   readonly backup: string | undefined
-  /** Undefined: everything is allowed. */
+  /** The restrictions on writes and deletions, or undefined if there are none. */
   readonly guard: GuardRules | undefined
 }
 
+/** Where the value of a global flag came from. */
 export type SettingOrigin = 'flag' | 'context' | 'variable' | 'default'
 
+/** The effective value of one global flag. */
 export interface Setting {
   readonly flag: GlobalFlag
   readonly value: unknown
   readonly origin: SettingOrigin
 }
 
-/** What the flags came to. */
+/** The resolved global flags, with the origin of each value and the context in effect. */
 export interface Settings {
   readonly all: readonly Setting[]
   readonly options: GlobalOptions
   readonly context: ClusterContext | undefined
-  /** Prints the password, where there is a user and no password. */
+  /** A shell command that prints the password. It is used if there is a user but no password. */
   readonly passwordCommand: string | undefined
 }

@@ -1,7 +1,7 @@
-// help.ts: help and usage in the layout of etcdctl 3.7, made from the declaration that the parser
-// reads too. Usage is the part that follows an error. Help adds what the manual says: what the
-// command is for, examples, notes for scripts. The last line says where the global flags are, which
-// are left out everywhere else.
+// This module formats help and usage in the layout of etcdctl 3.7, from the same declarations that
+// the parser uses. Usage is the short form that follows an error. Help adds the command's manual
+// page: a description, examples and notes for scripts. The global flags are not listed; the last
+// line refers to `tsctl options` for them.
 import { Command, type Option } from 'commander'
 import { defineCommand, goQuote } from './command.js'
 import { globalFlags } from './global-flags.js'
@@ -20,11 +20,12 @@ const programDescription = (program: ProgramName): string =>
     ? 'etcdutl works on the files of etcd, without a server.'
     : `${program} talks to etcd, and brings a server of its own.`
 
+/** Returns the full help of a command. */
 export async function helpText(
   resolved: ResolvedCommand,
   table: readonly CommandEntry[],
 ): Promise<string> {
-  // Late, because an error prints usage without it.
+  // The manual is loaded lazily because the usage text after an error does not need it.
   const { pages } = await import('./manual/pages.js')
   const page = pages[resolved.path.join(' ')]
   const description =
@@ -45,10 +46,10 @@ export async function helpText(
   ].join('')
 }
 
-/** Columns of a line of text: what most terminals have. */
+/** The width at which text is wrapped, which is the default width of most terminals. */
 const lineColumnsMax = 80
 
-/** Lines that are too long are broken at blanks; `indent` stands before those that follow. */
+/** Wraps text at spaces and puts `indent` before each continuation line. */
 function wrapText(text: string, indent = ''): string {
   let column = indent.length
   return text
@@ -64,6 +65,7 @@ function wrapText(text: string, indent = ''): string {
 const formatExample = ({ title, commands }: Example): string =>
   `  # ${title}\n${commands.map((line) => `  ${line}\n`).join('')}`
 
+/** Returns the usage line, subcommands and flags of a command. */
 export function usageText(
   resolved: ResolvedCommand,
   table: readonly CommandEntry[],
@@ -104,7 +106,7 @@ export function usageText(
   return sections.join('\n')
 }
 
-/** ` <key> [range_end]`, or what the declaration says instead. */
+/** Returns the positional arguments for the usage line, such as ` <key> [range_end]`. */
 function formatOperands(declaration: Command): string {
   const usage = declaration
     .usage()
@@ -135,7 +137,7 @@ interface FlagRow {
   readonly name: string
   readonly placeholder: string | undefined
   readonly description: string
-  /** As shown; undefined when there is nothing to tell. */
+  /** The formatted default value, or undefined if none is shown. */
   readonly defaultText: string | undefined
 }
 
@@ -165,7 +167,7 @@ const noPagerRow: FlagRow = {
   description: 'on a terminal, print without a pager',
 }
 
-/** A default that is no news (nothing, zero, no) is not shown. */
+/** Formats a default value. Returns undefined for empty, zero and false, which are not shown. */
 function formatDefault(value: unknown): string | undefined {
   if (typeof value === 'string') return value === '' ? undefined : goQuote(value)
   if (Array.isArray(value)) return value.length === 0 ? undefined : `[${value.join(',')}]`
@@ -173,7 +175,7 @@ function formatDefault(value: unknown): string | undefined {
   return isZeroValue ? undefined : String(value)
 }
 
-/** Flags by name, their descriptions in one column. */
+/** Formats flags sorted by name, with their descriptions aligned. */
 function formatFlagRows(rows: readonly FlagRow[]): string {
   const terms = rows.map(({ short, name, placeholder }) => {
     const shorthand = short === undefined ? '    ' : `-${short}, `
@@ -190,11 +192,11 @@ function formatFlagRows(rows: readonly FlagRow[]): string {
     .join('')
 }
 
-/** The flags of every command, for `options`. */
+/** Formats the global flags for `tsctl options`. */
 export function formatGlobalFlags(): string {
   return formatFlagRows(
     globalFlags.map((flag) => {
-      // A duration is shown as it is written, not in the milliseconds that it is kept in.
+      // Show a duration as it is typed (`5s`), not in milliseconds as it is stored.
       const isDuration = flag.placeholder === 'duration'
       return { ...flag, defaultText: isDuration ? flag.defaultText : formatDefault(flag.default) }
     }),

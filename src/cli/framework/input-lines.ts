@@ -1,21 +1,26 @@
-// typed-lines.ts: lines that a person types at us (watch -i, the operations of txn), and their
-// words.
+// This module reads lines of commands from standard input (for `watch -i` and `txn`) and splits
+// them into tokens:
 //
 //   put "a key" 'raw \n' b"c      put │ a key │ raw \n │ b"c
 //
-// Double quotes hold Go's escapes, single quotes hold what they hold, and a word without quotes
-// ends at the next blank, quotes inside it included. Words are arguments: bytes() gives bytes.
+// Double quotes allow Go's escapes, and single quotes are literal. An unquoted token ends at the
+// next white space and may contain quotes. Tokens are encoded like command-line arguments, so
+// `argToBytes` returns their bytes.
 import { argToBytes, bytesToArg, CommandError } from './command.js'
 
-/** A line that is no list of words. The text is Go's. */
+/** A line that cannot be tokenized. The message is Go's. */
 export class SyntaxProblem extends Error {
   override readonly name = 'SyntaxProblem'
 }
 
-// Go's blanks; a quote without its partner is dropped, since no alternative begins with it.
+// The white space characters are Go's. An unmatched quote is dropped, because no alternative
+// matches it.
 const tokenPattern = /"(?:[^"\\]|\\.)*"|'[^']*'|[^'"\t\n\f\r ][^\t\n\f\r ]*/gu
 
-/** Throws SyntaxProblem for an escape that Go does not know. */
+/**
+ * Splits a line into unquoted tokens.
+ * @throws SyntaxProblem for an escape that is invalid in Go
+ */
 export function tokenize(line: string): string[] {
   return Array.from(line.matchAll(tokenPattern), ([token]) => {
     if (token.startsWith('"')) return unquoteGoString(token)
@@ -23,7 +28,7 @@ export function tokenize(line: string): string[] {
   })
 }
 
-/** What is in no word: blanks, and quotes without a partner. */
+/** Returns the characters that are not part of any token: white space and unmatched quotes. */
 export const stripTokens = (line: string): string => line.replace(tokenPattern, '')
 
 const simpleEscapes: Readonly<Record<string, string>> = {
@@ -42,7 +47,9 @@ const hex = '[0-9a-fA-F]'
 const escapePattern = `\\\\(?:([abfnrtv\\\\"])|x(${hex}{2})|([0-7]{3})|u(${hex}{4})|U(${hex}{8}))`
 const literalPartPattern = new RegExp(`${escapePattern}|([^\\\\"\n]+)`, 'uy')
 
-/** The text of a Go string literal: `"…"` with escapes, or raw between back quotes. */
+/**
+ * Returns the value of a Go string literal, either `"…"` with escapes or raw between backquotes.
+ */
 export function unquoteGoString(literal: string): string {
   const quote = literal.charAt(0)
   const body = literal.slice(1, -1)
@@ -59,7 +66,10 @@ export function unquoteGoString(literal: string): string {
   return joinParts(parts)
 }
 
-/** A number is a single byte, which need not be valid UTF-8 by itself. */
+/**
+ * Decodes one escape or run of plain text. A number is a single byte, which need not be valid UTF-8
+ * on its own.
+ */
 function decodeLiteralPart([, simple, hex, octal, short, long, plain]: RegExpExecArray):
   | string
   | number {
@@ -87,10 +97,10 @@ function joinParts(parts: readonly (string | number)[]): string {
 
 const invalidSyntax = (): SyntaxProblem => new SyntaxProblem('invalid syntax')
 
-/** What Windows writes in front of a text is no part of its first line. */
+/** Windows programs put this mark at the start of a text. It is not part of the first line. */
 const byteOrderMark = Buffer.from('\ufeff')
 
-/** Those of a stream that end, each as it comes; what follows the last line feed is none. */
+/** Yields each newline-terminated line as it arrives. Text after the last newline is discarded. */
 export async function* readLines(input: AsyncIterable<Uint8Array>): AsyncGenerator<string> {
   let buffered = Buffer.alloc(0)
   let isFirst = true

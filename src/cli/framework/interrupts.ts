@@ -1,16 +1,20 @@
-// interrupts.ts: what lock and elect do with the time in which they hold something: they wait for a
-// signal or for the loss of the session. The first signal asks for an orderly end; a second one
-// ends the process at once, whatever it is waiting for.
+// This module handles SIGINT and SIGTERM for commands that must clean up before they exit, such as
+// `lock` and `elect`. The first signal requests a graceful shutdown; a second one terminates the
+// process immediately.
 import type { CommandContext, Interrupt } from './command.js'
 
 export interface InterruptHandler {
-  /** Aborted at the first signal that is nobody else's. */
+  /** Aborted on the first signal, unless signals were redirected with `redirectTo`. */
   readonly signal: AbortSignal
-  /** From now on signals go to the callback instead, every one of them. */
+  /** Sends all further signals to `callback` instead of aborting `signal`. */
   redirectTo(callback: (signal: Interrupt) => void): void
   stop(): void
 }
 
+/**
+ * Catches signals until the first one arrives or `stop()` is called. Unlike
+ * `ctx.catchInterrupts()`, it does not abort `ctx.signal`, so connections stay usable.
+ */
 export function catchInterrupts(ctx: CommandContext): InterruptHandler {
   const controller = new AbortController()
   let receiver: ((signal: Interrupt) => void) | undefined
@@ -28,6 +32,7 @@ export function catchInterrupts(ctx: CommandContext): InterruptHandler {
   }
 }
 
+/** Resolves when any of the signals is aborted. */
 export function waitForAbort(...signals: readonly AbortSignal[]): Promise<void> {
   const combinedSignal = AbortSignal.any([...signals])
   return new Promise((resolve) => {

@@ -1,6 +1,7 @@
-// other-cluster.ts: how a command reaches a cluster beside the one that it is about: `--from
-// staging`, `copy --to https://10.0.0.7:2379`. A context brings its own credentials. A URL gets the
-// connection flags of the command, and nothing of the context that counts.
+// This module builds connection options for contexts (saved cluster configurations) and for a
+// second cluster, as in `--from staging` or `copy --to https://10.0.0.7:2379`. A context supplies
+// its own credentials. A URL uses the command's connection flags and nothing from the current
+// context.
 import { spawn } from 'node:child_process'
 import type { ConnectOptions } from '../../connection/connect.js'
 import type { OtherCluster } from '../../data/keyspace/source-spec.js'
@@ -10,7 +11,10 @@ import { hasContextsFile, locateContextsFile } from './contexts/location.js'
 import type { Settings } from './global-flags.js'
 import { resolveOtherClusterSettings, resolveSettings, type SettingsInput } from './settings.js'
 
-/** With the password of the context, from whichever place, and what the context forbids. */
+/**
+ * Returns the connection options for a context, including its guard. The password comes from the
+ * settings, the password command or a prompt.
+ */
 export async function contextConnectOptions(
   { options, context, passwordCommand }: Settings,
   { env, ...deps }: ConnectOptionsDeps & { env: Environment },
@@ -23,6 +27,7 @@ export async function contextConnectOptions(
   return context?.guard === undefined ? baseOptions : { ...baseOptions, guard: context.guard }
 }
 
+/** Returns the connection options for a second cluster, given as URLs or as a context name. */
 export async function otherClusterConnectOptions(
   cluster: OtherCluster,
   input: SettingsInput,
@@ -43,7 +48,7 @@ export async function otherClusterConnectOptions(
   })
 }
 
-/** Without a place, of the cluster that the flags name. */
+/** Returns the endpoints of `cluster`, or of the current cluster if it is undefined. */
 export async function clusterEndpoints(
   ctx: Pick<CommandContext, 'endpoints' | 'env'>,
   cluster: OtherCluster | undefined,
@@ -59,19 +64,24 @@ export async function clusterEndpoints(
   return Array.isArray(endpoints) ? endpoints : [String(discoverySrv)]
 }
 
-/** Where there is no file of contexts, there is nothing to read. */
+/**
+ * Returns whether a context has this name. The parser is not loaded if there is no contexts file.
+ */
 export async function hasContext(name: string, env: Environment): Promise<boolean> {
   if (/[/\\]/.test(name) || !hasContextsFile(env)) return false
   const { readContexts } = await import('./contexts/file.js')
   return (await readContexts(locateContextsFile(env))).names.includes(name)
 }
 
-/** Set for a password command, which may be tsctl itself and must not ask for its own password. */
+/**
+ * This environment variable is set for a password command to stop recursion, because the command
+ * may itself run tsctl.
+ */
 const passwordCommandVariable = 'TSCTL_ASKS_PASSWORD'
 
 /**
- * The first line that the command prints. The shell runs it, as people write it for a shell: `pass
- * show etcd/prod`. No error tells the command, for some are `echo secret`.
+ * Runs a password command, such as `pass show etcd/prod`, in the shell and returns its first line
+ * of output. Errors never quote the command, because it may be `echo secret`.
  */
 async function runPasswordCommand(
   command: string,

@@ -1,6 +1,6 @@
-// printing.ts: standard output, as commands write to it. Nothing is dropped and nothing piles up:
-// a write waits until the reader has room. When the reader goes away (`| head -1`) every write
-// from then on throws OutputClosed, which ends the command quietly.
+// This module writes to standard output with backpressure: a write waits until the stream can
+// accept more, so data is neither dropped nor buffered without limit. Once the reader goes away (`|
+// head -1`), every write throws `OutputClosed`, which ends the command silently.
 import type { OutputStream } from '../../platform/descriptor-output.js'
 import { systemErrorText } from '../../platform/system-error.js'
 import { argToBytes, CommandError } from './command.js'
@@ -10,20 +10,26 @@ export class OutputClosed extends Error {
 }
 
 export interface OutputWriter {
-  /** Resolves when there is room for more. The data may be kept until it is written. */
+  /**
+   * Writes data and resolves when the stream can accept more. The stream may still reference `data`
+   * at that point.
+   */
   write(data: string | Uint8Array): Promise<void>
   /**
-   * Like write(), but line by line at both ends, as etcdctl prints a change. For answers with a
-   * long time between them: `| head -1` closes the pipe, and only a further write notices.
+   * Writes the first and the last line separately, as etcdctl writes an event line by line. Use it
+   * for results that arrive far apart: `| head -1` closes the pipe, and only another write detects
+   * that.
    */
   writeLines(data: string | Uint8Array): Promise<void>
-  /** Resolves when the data is not needed any more. */
+  /** Writes data and resolves once it has been written, so that the caller can reuse the buffer. */
   writeThrough(data: string | Uint8Array): Promise<void>
-  /** Resolves when all is with the reader, or the reader is gone. */
+  /** Resolves when all data has been written or the reader has gone away. */
   flush(): Promise<void>
-  /** Aborted when nothing more can be written: the reader is gone, or the disk is full. */
+  /**
+   * Aborted when nothing more can be written, because the reader has gone away or the disk is full.
+   */
   readonly closed: AbortSignal
-  /** Whether the reader is gone: no failure, it has seen enough. */
+  /** Returns whether the reader has closed the pipe, which is not treated as a failure. */
   isReaderGone(): boolean
 }
 
@@ -45,7 +51,7 @@ export function createOutputWriter(stream: OutputStream): OutputWriter {
     throw new CommandError(message, { exitCode: 6, cause: failure })
   }
 
-  /** Hands data to the stream; `done` is called when it is written or lost. */
+  /** Passes data to the stream and calls `done` when the write has completed or failed. */
   function startWrite(data: string | Uint8Array, done?: () => void): boolean {
     pendingWrites++
     return stream.write(typeof data === 'string' ? argToBytes(data) : data, (error) => {
@@ -95,7 +101,7 @@ export function createOutputWriter(stream: OutputStream): OutputWriter {
 
 const lineFeed = 0x0a
 
-/** The first line, the lines between, the last line; what is not there is left out. */
+/** Splits text into its first line, its middle lines and its last line, omitting empty parts. */
 export function splitFirstAndLastLine(text: Uint8Array): Uint8Array[] {
   const first = text.indexOf(lineFeed) + 1
   const last = Math.max(first, text.lastIndexOf(lineFeed, -2) + 1)

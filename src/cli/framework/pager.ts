@@ -1,7 +1,7 @@
-// pager.ts: long output on a terminal goes through the user's pager, as git has it: $PAGER, or less
-// with LESS=FRX, which ends by itself when all fits on the screen. It starts with the first byte of
-// output, so that questions and errors before that stand in front of it. What is to be said on
-// standard error meanwhile waits until the pager is closed.
+// This module sends long terminal output through a pager, as git does: $PAGER, or `less` with
+// LESS=FRX, which exits if the output fits on one screen. The pager starts at the first byte of
+// output, so earlier prompts and errors appear before it. Messages for standard error are held
+// until the pager exits.
 import { type ChildProcess, spawn } from 'node:child_process'
 import { Writable } from 'node:stream'
 import type { OutputStream } from '../../platform/descriptor-output.js'
@@ -9,13 +9,13 @@ import type { Environment } from './command.js'
 import type { Io, OutputState } from './command-run.js'
 import { createOutputWriter, type OutputWriter } from './output-writer.js'
 
-/** Undefined: the output goes to the terminal as it is. */
+/** Returns the pager command, or undefined if output should go directly to the terminal. */
 export function pagerCommand({ PAGER, TERM = 'dumb' }: Environment): string | undefined {
   if (TERM === 'dumb' || PAGER === '' || PAGER === 'cat') return undefined
   return PAGER ?? (process.platform === 'win32' ? undefined : 'less')
 }
 
-/** From now on everything is written to the pager, if there is one. */
+/** Redirects `output` to the pager, if one is configured. */
 export function startPager(io: Io, output: OutputState): void {
   const command = pagerCommand(io.env)
   if (command !== undefined) redirectToPager(command, io, output)
@@ -27,7 +27,7 @@ function redirectToPager(command: string, io: Io, output: OutputState): void {
   let child: ChildProcess | undefined
   let closed: Promise<void> | undefined
 
-  /** Where output goes: the pager, or the terminal if there is no such program. */
+  /** Starts the pager and returns its input, or standard output if it cannot be started. */
   async function open(): Promise<OutputStream> {
     const env = { LESS: 'FRX', LV: '-c', ...io.env }
     const needsShell = /[^\w./+-]/.test(command)
@@ -38,7 +38,7 @@ function redirectToPager(command: string, io: Io, output: OutputState): void {
     })
     if (!hasSpawned) return io.stdout
     child = pager
-    // Ctrl-C reaches the pager, too, and ends only what feeds it.
+    // The pager receives Ctrl-C too. It only stops the command that feeds the pager.
     const stopCatching = io.onInterrupt(closePipe)
     closed = new Promise((resolve) => pager.on('close', () => resolve()))
     closed.then(stopCatching)

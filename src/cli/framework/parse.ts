@@ -1,38 +1,41 @@
-// parse.ts: the words of a command line, taken apart as Go's pflag takes them apart. commander
-// holds the declaration; its own parser cannot follow these rules (`--prefix=false`, `-wjson`,
-// flags and positionals in any order, the texts of the errors), so this one reads the declaration.
-// etcd's server reads its words with Go's own package instead, where `-name` is `--name`.
+// This module parses command-line arguments as Go's pflag does. Flags are declared with commander,
+// but its parser cannot follow pflag's rules (`--prefix=false`, `-wjson`, flags and positional
+// arguments in any order, the error texts), so this parser reads commander's declarations instead.
+// The etcd server uses Go's standard flag package, in which `-name` means `--name`.
 import { Command, type Option } from 'commander'
 import { goQuote } from './argument.js'
 import { parseBool, ValueError } from './flag-values.js'
 
-/** One flag: what the parser must know, whoever declared it. */
+/** What the parser needs to know about a flag, whether it is global or declared by a command. */
 export interface Flag {
-  /** Without the dashes: `prev-kv`. */
+  /** The long name without dashes, such as `prev-kv`. */
   readonly name: string
   readonly short: string | undefined
-  /** The name that its value gets: `prevKv`. */
+  /** The property name of the parsed value, such as `prevKv`. */
   readonly key: string
   readonly isBoolean: boolean
-  /** Reads a text, given what earlier words made of the flag; undefined at its first word. */
+  /**
+   * Parses one value of the flag. `previous` is the result for its previous occurrence, or
+   * undefined for the first.
+   */
   parse(text: string, previous: unknown): unknown
 }
 
 export interface ParsedArgs {
-  /** Values of the flags that were given, by key. */
+  /** The values of the flags that were set explicitly, by key. */
   readonly values: Readonly<Record<string, unknown>>
-  /** Names of the flags that were given. */
+  /** The long names of the flags that were set explicitly. */
   readonly explicitFlags: ReadonlySet<string>
   readonly positionals: readonly string[]
-  /** How many positionals stand before the first `--`; undefined without one. */
+  /** The number of positional arguments before the first `--`, or undefined if there is no `--`. */
   readonly positionalsBeforeSeparator: number | undefined
 }
 
-/** A line that cannot be taken apart: see mistyped.ts for what is said of it. */
+/** A command line that cannot be parsed. `formatCommandLineError` formats it for the user. */
 export class ParseError extends Error {
   override readonly name = 'ParseError'
   readonly exitCode: number
-  /** Its name or letter, without dashes, where that is the mistake. */
+  /** The name or letter of the unknown flag, without dashes, if that is the error. */
   readonly unknownFlag: string | undefined
 
   constructor(
@@ -48,7 +51,10 @@ export class ParseError extends Error {
   }
 }
 
-/** The words of a server: a flag has one dash or two, and no letter stands for it but -h. */
+/**
+ * Parses arguments as the etcd server does: a flag has one or two dashes, -h is the only shorthand,
+ * and errors exit with 2.
+ */
 export function parseServerArgs(args: readonly string[], flags: readonly Flag[]): ParsedArgs {
   try {
     return parseCommandLine(args, flags, { isServer: true })
@@ -58,6 +64,10 @@ export function parseServerArgs(args: readonly string[], flags: readonly Flag[])
   }
 }
 
+/**
+ * Splits `args` into flag values and positional arguments.
+ * @throws ParseError
+ */
 export function parseCommandLine(
   args: readonly string[],
   flags: readonly Flag[],
@@ -66,7 +76,7 @@ export function parseCommandLine(
   const values: Record<string, unknown> = {}
   const explicitFlags = new Set<string>()
   const positionals: string[] = []
-  const rest = [...args].reverse() // the next word is the last
+  const rest = [...args].reverse() // reversed, so that pop() returns the next argument
 
   const set = (flag: Flag, text: string): void => {
     try {
@@ -116,7 +126,10 @@ function parseLongFlag(arg: string, { rest, flags, set }: ParserState): void {
   set(flag, value)
 }
 
-/** `-hw json`: letters in a row; the first that takes a value takes all that follows. */
+/**
+ * Parses combined shorthands such as `-hw json`. The first flag that takes a value consumes the
+ * rest of the argument, or else the next one.
+ */
 function parseShortFlags(arg: string, { rest, flags, set }: ParserState): void {
   let letters = arg.slice(1)
   while (letters !== '') {
@@ -124,7 +137,7 @@ function parseShortFlags(arg: string, { rest, flags, set }: ParserState): void {
     const location = `'${letter}' in -${letters}`
     const flag = flags.find((candidate) => candidate.short === letter)
     if (flag === undefined) {
-      // `-prefix` may be a dash too few.
+      // `-prefix` is probably a typo for `--prefix`.
       const unknownFlag = flags.some(({ name }) => name === letters) ? letters : letter
       throw new ParseError(`unknown shorthand flag: ${location}`, { unknownFlag })
     }
@@ -142,15 +155,18 @@ function parseShortFlags(arg: string, { rest, flags, set }: ParserState): void {
   }
 }
 
-/** `--no-password` has the key noPassword: it is no negation of `--password`. */
+/**
+ * A flag that a command declares. `--no-password` has the key `noPassword` and does not negate
+ * `--password`.
+ */
 export interface DeclaredFlag extends Flag {
-  /** What it holds when nobody gives it. */
+  /** The value of the flag if it is not set. */
   readonly defaultValue: unknown
 }
 
 /**
- * A commander Command, typed so that the flags are inferred from the calls that declare them.
- * `Flags` is what options() gets for the declarations so far.
+ * A commander Command, typed so that the flag types are inferred from the calls that declare them.
+ * `Flags` accumulates the flags declared so far and is what `options()` receives.
  */
 export interface ArgsDeclaration<Flags = unknown> {
   readonly flags?: Flags
@@ -175,17 +191,20 @@ export interface ArgsDeclaration<Flags = unknown> {
     parseValue: (text: string, previous: Value) => Value,
     defaultValue: Value,
   ): ArgsDeclaration<Flags & FlagProperty<F, Value>>
-  /** For a default that help shows in other words. */
+  /**
+   * Creates an option for `addOption`. Use it when help should show the default in a different
+   * form.
+   */
   createOption(syntax: string, description: string): Option
   addOption<Other>(option: Option): ArgsDeclaration<Flags & Other>
 }
 
-/** What options() gets of the flags that `Words` declares. */
+/** The type of the flags that the function `Declare` declares, as `options()` receives them. */
 export type FlagsOf<Declare extends (command: ArgsDeclaration) => ArgsDeclaration> = NonNullable<
   ReturnType<Declare>['flags']
 >
 
-/** `-l, --sort-by <string>` is held as sortBy. */
+/** Maps a flag's syntax to its property: `-l, --sort-by <string>` becomes `{ sortBy: Value }`. */
 type FlagProperty<Form extends string, Value> = Form extends `${string}--${infer Name}`
   ? Record<CamelCase<Name extends `${infer Bare} ${string}` ? Bare : Name>, Value>
   : never
@@ -194,13 +213,16 @@ type CamelCase<Name extends string> = Name extends `${infer First}-${infer Rest}
   ? `${First}${Capitalize<CamelCase<Rest>>}`
   : Name
 
-/** What a flag holds that no function reads. */
+/** The value type of a flag without a parser: string if it takes a value, otherwise boolean. */
 type RawValue<Form extends string> = Form extends `${string}<${string}` ? string : boolean
 
-/** Declares what a command or the tool itself takes, and gives back what it was declared to. */
+/** A function that declares the positional arguments and flags on `command` and returns it. */
 export type ArgsDeclarer = <To extends ArgsDeclaration>(command: To) => To
 
-/** Declares a command on a commander Command and returns its options in the tokenizer's form. */
+/**
+ * Runs `declareArgs` on a new commander Command and returns the declared flags in the form that
+ * `parseCommandLine` needs.
+ */
 export function collectFlags(
   declareArgs: (command: ArgsDeclaration) => ArgsDeclaration,
 ): readonly DeclaredFlag[] {
@@ -218,7 +240,7 @@ function toDeclaredFlag(option: Option): DeclaredFlag {
   return {
     name: option.name(),
     short: option.short?.slice(1),
-    // commander takes `--no-password` for the negation of `--password`; pflag has no negation.
+    // commander treats `--no-password` as the negation of `--password`, but pflag has no negation.
     key: option.negate ? `no${attribute.charAt(0).toUpperCase()}${attribute.slice(1)}` : attribute,
     isBoolean,
     defaultValue: option.defaultValue,

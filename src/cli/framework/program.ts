@@ -1,13 +1,16 @@
-// program.ts: the names that the tool goes by. A link with the name of one of etcd's own tools is
-// that tool: help, errors, version and completion speak of it by that name, and etcdutl has words
-// and a flag of its own.
+// This module determines the name under which the CLI was invoked. Through a link named etcdctl or
+// etcdutl, it acts as that program: help, errors, version and completion use the name, and etcdutl
+// has its own commands and an extra flag.
 
 import { parseGoDurationMs } from './flag-values.js'
 import type { ArgsDeclarer } from './parse.js'
 
 export type ProgramName = 'tsctl' | 'etcdctl' | 'etcdutl'
 
-/** By the paths that the process was started with, of which any may be the link. */
+/**
+ * Returns the program name from the paths that the process was started with, any of which may be
+ * the link.
+ */
 export function programName(paths: readonly (string | undefined)[]): ProgramName {
   for (const path of paths) {
     const name = executableName(path)
@@ -16,17 +19,20 @@ export function programName(paths: readonly (string | undefined)[]): ProgramName
   return 'tsctl'
 }
 
-/** Whether a path that the process was started with is that of etcd itself. */
+/** Returns whether `path` invokes the program under the name `etcd`. */
 export const isEtcd = (path: string | undefined): boolean => executableName(path) === 'etcd'
 
-/** Without a regular expression, which would take a short command a third of a millisecond. */
+/**
+ * Returns the file name without .js or .exe. It avoids a regular expression, which would add about
+ * 0.3 ms to startup.
+ */
 function executableName(path = ''): string {
   const name = path.slice(Math.max(path.lastIndexOf('/'), path.lastIndexOf('\\')) + 1)
   if (name.endsWith('.js')) return name.slice(0, -3)
   return name.endsWith('.exe') ? name.slice(0, -4) : name
 }
 
-/** Declares the flags of every command beside the global ones. */
+/** Declares the flags that all commands of a program accept in addition to the global flags. */
 export const declareProgramFlags =
   (name: ProgramName): ArgsDeclarer =>
   (command) => {

@@ -1,9 +1,9 @@
-// progress-line.ts: one line on standard error that is drawn again and again while a person waits.
+// This module shows progress as a single line on standard error that is redrawn periodically.
 //
-// The work never waits for the line. A frame is left out while the terminal has not taken the one
-// before (Ctrl-S, a stalled ssh), and there are none on a terminal without a width, as `ssh -tt`
-// gives it to cron. ora draws and erases the line. Its start() is not used, because that replaces
-// process.stdout.write and runs a timer that ignores the injected clock.
+// Drawing never blocks the work. Frames are skipped until the terminal has accepted the previous
+// one (Ctrl-S, a stalled ssh), and none are drawn on a terminal without a width, such as `ssh -tt`
+// creates under cron. ora draws and erases the line, but its start() is not used, because it
+// replaces process.stdout.write and runs a timer that ignores the injected clock.
 import { humanSize } from '../output/numbers.js'
 import type { CommandContext } from './command.js'
 
@@ -11,10 +11,12 @@ export type ProgressDeps = Pick<CommandContext, 'stderr' | 'clock'>
 
 const frameMs = 80
 
-/** On fewer columns there is nothing to be read. */
+/** On a narrower terminal, the line would be unreadable and is not drawn. */
 const columnsMin = 20
 
-/** Text that is too long is cut off at the edge of the terminal instead of taking a second line. */
+/**
+ * With wrapping off, long text is cut at the edge of the terminal instead of taking a second line.
+ */
 const [wrapOff, wrapOn] = ['\x1b[?7l', '\x1b[?7h']
 const [lineStart, clearToEnd] = ['\r', '\x1b[K']
 
@@ -45,14 +47,17 @@ class FrameBuffer {
   }
 }
 
-/** Shows the text of the moment. Where standard error is no terminal nothing is written. */
+/**
+ * Shows a spinner with the current result of `text` until `stop()` is called. Writes nothing if
+ * standard error is not a terminal.
+ */
 export async function startProgressLine({ stderr, clock }: ProgressDeps, text: () => string) {
   if (!stderr.isTTY) return { stop() {} }
   const { default: ora } = await import('ora')
   const buffer = new FrameBuffer()
-  // ora's type asks for a whole stream, of which it uses only what FrameBuffer has.
+  // ora's type requires a full stream, but ora uses only the members that FrameBuffer has.
   const stream = buffer as Partial<NodeJS.WriteStream> as NodeJS.WriteStream
-  // ora would look at the process itself for whether somebody is there; that was decided above.
+  // `isEnabled` overrides ora's own terminal detection, because that check was made above.
   const spinner = ora({ stream, isEnabled: true, discardStdin: false, hideCursor: false })
   let isFrameWritten = true
   let isShown = false
@@ -79,7 +84,7 @@ export async function startProgressLine({ stderr, clock }: ProgressDeps, text: (
 
 const barWidthColumns = 30
 
-/** `[==============>               ] 29/60 s` */
+/** Shows a progress bar such as `[==============> ] 29/60 s`. */
 export async function startProgressBar(
   ctx: ProgressDeps,
   { total, unit }: { total: number; unit: string },
@@ -106,7 +111,9 @@ interface ByteProgress {
   totalBytes: number
 }
 
-/** Runs the work, which tells `show` how far it has come, as often as it likes. */
+/**
+ * Runs `task` while showing a spinner. The task may call `report` with its progress at any rate.
+ */
 export async function withSpinner<T>(
   ctx: ProgressDeps,
   title: string,
@@ -127,7 +134,7 @@ export async function withSpinner<T>(
   }
 }
 
-/** `12 MB of 1.1 GB, 96 MB/s, 11 s left` */
+/** Formats progress such as `12 MB of 1.1 GB, 96 MB/s, 11 s left`. */
 export function formatByteProgress(
   { doneBytes, totalBytes }: ByteProgress,
   elapsedMs: number,

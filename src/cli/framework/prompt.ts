@@ -1,7 +1,7 @@
-// prompt.ts: asks for a password. The prompt goes to standard output, where etcdctl puts it. On a
-// terminal nothing of the answer is shown; elsewhere one line of standard input is the answer.
-// SIGINT, SIGTERM and Ctrl-C give the terminal back and end the command: with code 255, as in
-// etcdctl, where a password was asked for, else with 5.
+// This module prompts for a password or a confirmation and reads one line from standard input. A
+// password prompt goes to standard output, as in etcdctl, and a terminal does not echo the
+// password. SIGINT, SIGTERM and Ctrl-C restore the terminal and end the command, with exit code 255
+// at a password prompt (as in etcdctl) and 5 at a confirmation.
 import { bytesToArg } from './argument.js'
 import { CommandError } from './command.js'
 
@@ -12,13 +12,14 @@ export interface PromptDeps {
     setRawMode?(isRaw: boolean): unknown
   }
   write(text: string): Promise<void>
-  /** Catches SIGINT and SIGTERM until the answer is called. */
+  /** Catches SIGINT and SIGTERM until the returned function is called. */
   onInterrupt(callback: () => void): () => void
 }
 
-/** Longest answer that is waited for, so that a stream without line feeds cannot fill memory. */
+/** The maximum length of a line, so that a stream without newlines cannot exhaust memory. */
 const lineBytesMax = 64 * 1024
 
+/** Reads one line without echo and trims it. Without `prompt`, nothing is written. */
 export async function promptPassword(
   prompt: string | undefined,
   { stdin, write, onInterrupt }: PromptDeps,
@@ -26,7 +27,7 @@ export async function promptPassword(
   const setRaw = (isRaw: boolean): void => {
     if (stdin.isTTY) stdin.setRawMode?.(isRaw)
   }
-  setRaw(true) // before anybody can know that it is time to type
+  setRaw(true) // disable echo before the prompt appears
   if (prompt !== undefined) await write(prompt)
   const interrupted = new AbortController()
   const stopCatching = onInterrupt(() => interrupted.abort())
@@ -35,16 +36,16 @@ export async function promptPassword(
     if (prompt !== undefined) await write('\n')
     return password.trim()
   } catch (error) {
-    // The shell's next prompt has a line of its own.
+    // Start a new line for the shell's prompt.
     if (stdin.isTTY && prompt !== undefined) await write('\n')
     throw error
   } finally {
     stopCatching()
-    setRaw(false) // the shell must not get a silent terminal back
+    setRaw(false) // restore echo for the shell
   }
 }
 
-/** Asks a question whose answer can be seen. Anything but y and yes is a no. */
+/** Prompts for confirmation, with echo. Any reply other than "y" or "yes" means no. */
 export async function promptYesNo(
   question: string,
   { stdin, write, onInterrupt }: PromptDeps,
@@ -62,7 +63,9 @@ export async function promptYesNo(
   }
 }
 
-/** One line, byte by byte, so that what follows it stays in the stream for the next reader. */
+/**
+ * Reads one line byte by byte, so that the following input stays in the stream for the next reader.
+ */
 function readLine(stdin: PromptDeps['stdin'], interrupted: AbortSignal): Promise<string> {
   const line: number[] = []
   return new Promise((resolve, reject) => {
@@ -93,7 +96,7 @@ function readLine(stdin: PromptDeps['stdin'], interrupted: AbortSignal): Promise
         else line.push(byte)
       }
     }
-    // A stream that ended during an earlier question says so no more.
+    // A stream that ended during an earlier prompt does not emit 'end' again.
     if (stdin.readableEnded) {
       resolve('')
       return
@@ -105,12 +108,15 @@ function readLine(stdin: PromptDeps['stdin'], interrupted: AbortSignal): Promise
   })
 }
 
-/** etcdctl's code for a question that was not answered. */
+/** etcdctl's exit code for an interrupted password prompt. */
 const interruptedExitCode = 255
 
 type KeyAction = 'interrupt' | 'end' | 'erase' | 'text'
 
-/** A raw terminal hands over the keys that it otherwise acts on itself. */
+/**
+ * Classifies an input byte. In raw mode, the terminal passes on control keys instead of handling
+ * them.
+ */
 function classifyByte(byte: number, isTerminal: boolean): KeyAction {
   if (byte === 0x0a) return 'end'
   return (isTerminal ? controlKeys.get(byte) : undefined) ?? 'text'

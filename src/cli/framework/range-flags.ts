@@ -1,5 +1,5 @@
-// ranges.ts: which keys a command is about, from its positionals and from --prefix and --from-key,
-// as get and del have them.
+// This module derives a key range from the positional arguments, --prefix and --from-key, as `get`
+// and `del` accept them.
 import { fromKeyRange, type KeyRange, prefixRange } from '../../connection/key-range.js'
 import { argToBytes, UsageError } from './command.js'
 import type { ArgsDeclaration } from './parse.js'
@@ -9,6 +9,7 @@ export interface RangeFlags {
   readonly fromKey: boolean
 }
 
+/** Declares the key and range end arguments, --prefix and --from-key. */
 export const declareRangeArgs = <Flags>(command: ArgsDeclaration<Flags>, end = '[range_end]') =>
   command
     .argument('<key>')
@@ -22,7 +23,9 @@ export function checkRangeFlags({ prefix, fromKey }: RangeFlags): void {
   }
 }
 
-/** Without an end it is the one key. */
+/**
+ * Returns the range that the arguments select. Without `end` or a range flag, it is the single key.
+ */
 export function keyRangeFromArgs(
   { prefix, fromKey }: RangeFlags,
   key: string,

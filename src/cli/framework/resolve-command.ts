@@ -1,42 +1,49 @@
-// find.ts: which command a line means. The words of commands are the first positionals; flags may
-// stand between them, so the search must know which flags take the word behind them. A word may
-// be shortened as long as it stays the beginning of one name only.
+// This module determines which command a command line refers to. The command names are the first
+// positional arguments. Flags may appear between them, so the search must know which flags take a
+// value. A name may be abbreviated to any unambiguous prefix.
 import type { CommandNode, DefinedCommand, DefinedGroup } from './command.js'
 import { parseBool } from './flag-values.js'
 import { globalFlags } from './global-flags.js'
 import { collectFlags, type DeclaredFlag, type Flag } from './parse.js'
 import { declareProgramFlags, type ProgramName } from './program.js'
 
+/** The command that a command line refers to, with its flags and remaining arguments. */
 export interface ResolvedCommand {
-  /** The name that the tool was started under. */
+  /** The name under which the CLI was invoked. */
   readonly program: ProgramName
-  /** Full names, outermost first; empty for the tool itself. */
+  /**
+   * The full command names, outermost first, such as `['member', 'list']`. It is empty for the root
+   * command.
+   */
   readonly path: readonly string[]
   readonly summary: string
-  /** Undefined for the tool itself. */
+  /** The command or group, or undefined for the root command. */
   readonly node: CommandNode | undefined
-  /** That the command is in. */
+  /** The group that contains the command, if any. */
   readonly group: DefinedGroup | undefined
-  /** Flags that the command declares, and those that the group or else the tool does. */
+  /**
+   * The flags that the command declares, plus those of its group or, without a group, of the
+   * program.
+   */
   readonly declaredFlags: readonly DeclaredFlag[]
-  /** Every flag that may stand on the line. */
+  /** Every flag that is valid on this command line. */
   readonly flags: readonly Flag[]
-  /** The line without the words of the path. */
+  /** The arguments that remain after removing the command names. */
   readonly remainingArgs: readonly string[]
 }
 
-/** The tool under one of its names, with its words. */
+/** The CLI under one of its names, with the command table for that name. */
 export interface Program {
   readonly name: ProgramName
   readonly table: readonly CommandEntry[]
 }
 
-/** A word names no command of the tool, or of a group. */
+/** An argument is not the name of a command, or of a subcommand of the group. */
 export class UnknownCommandError extends Error {
   override readonly name = 'UnknownCommandError'
   readonly exitCode = 1
   readonly commandName: string
-  /** Undefined: the word is the first. */
+  /** The group that was searched, or undefined for a top-level command. */
   readonly group: Pick<ResolvedCommand, 'path' | 'node'> | undefined
 
   constructor(commandName: string, group?: Pick<ResolvedCommand, 'path' | 'node'>) {
@@ -54,12 +61,16 @@ const helpFlag: Flag = {
   parse: parseBool,
 }
 
-/** Of every command, so that nobody has to know which have a pager. */
+/** Every command accepts --no-pager, so users need not know which commands use a pager. */
 const noPagerFlag: Flag = { ...helpFlag, name: 'no-pager', short: undefined, key: 'noPager' }
 
-/** Of the tool itself: `tsctl --version`. */
+/** Only the root command accepts this flag: `tsctl --version`. */
 const versionFlag: Flag = { ...helpFlag, name: 'version', short: 'v', key: 'version' }
 
+/**
+ * Finds and loads the command that `args` refer to.
+ * @throws UnknownCommandError
+ */
 export async function resolveCommand(
   args: readonly string[],
   table: readonly CommandEntry[],
@@ -91,14 +102,18 @@ export async function resolveCommand(
     node,
     group: undefined,
     declaredFlags: [...programFlags, ...ownFlags],
-    // Global flags are about a client: a server that took --discovery-srv would not know of it.
+    // The global flags configure a client. A server would accept --discovery-srv and silently
+    // ignore it.
     flags: [...(isServer ? [helpFlag] : rootFlags), ...ownFlags],
     remainingArgs: args.toSpliced(index, 1),
   }
   return node.kind === 'group' ? resolveSubcommand(resolved, node) : resolved
 }
 
-/** The command of a group that comes next on the line; the group itself when none does. */
+/**
+ * Resolves the next argument as a subcommand of the group. Returns the group itself if there is no
+ * such subcommand.
+ */
 function resolveSubcommand(group: ResolvedCommand, node: DefinedGroup): ResolvedCommand {
   const index = findCommandIndex(group.remainingArgs, group.flags)
   const commandName = index === undefined ? undefined : group.remainingArgs[index]
@@ -121,8 +136,9 @@ function resolveSubcommand(group: ResolvedCommand, node: DefinedGroup): Resolved
 }
 
 /**
- * Where the first positional stands. A flag that is not known here may belong to the command and
- * have a value, so, as in etcdctl, the word behind it is passed over, unless it is the last.
+ * Returns the index of the first positional argument. An unknown flag may belong to the command and
+ * take a value, so, as in etcdctl, the argument after it is skipped. Returns undefined if no
+ * positional argument remains.
  */
 function findCommandIndex(args: readonly string[], flags: readonly Flag[]): number | undefined {
   for (let index = 0; index < args.length; index++) {
@@ -144,21 +160,22 @@ function findCommandIndex(args: readonly string[], flags: readonly Flag[]): numb
   return undefined
 }
 
-/** By its name, else by the beginning of it. What is only ours must be written out: */
+/** Finds an entry by its exact name, or else by an unambiguous prefix. */
 function findByName<T extends { name: string; isTsctlOnly?: boolean }>(
   commandName: string,
   entries: readonly T[],
 ): T | undefined {
   const exact = entries.find(({ name }) => name === commandName)
   if (exact !== undefined) return exact
-  // otherwise it would take away a short form that works with etcdctl.
+  // Commands that only tsctl has cannot be abbreviated, because they could make an abbreviation
+  // that works with etcdctl ambiguous.
   const prefixMatches = entries.filter(
     ({ name, isTsctlOnly }) => !isTsctlOnly && name.startsWith(commandName),
   )
   return prefixMatches.length === 1 ? prefixMatches[0] : undefined
 }
 
-/** Headings of help, in its order. */
+/** The headings under which help lists the commands, in display order. */
 export const helpSections = [
   'Key-value commands',
   'Browsing commands',
@@ -170,11 +187,12 @@ export const helpSections = [
   'Server commands',
 ] as const
 
+/** An entry of the command table. The command's module is loaded lazily. */
 export interface CommandEntry {
   readonly name: string
   readonly summary: string
   readonly group: (typeof helpSections)[number]
-  /** etcdctl has no such word. */
+  /** Whether etcdctl lacks this command. */
   readonly isTsctlOnly?: boolean
   load(): Promise<CommandNode>
 }

@@ -1,14 +1,14 @@
-// settings.ts: where the value of each global flag comes from. Each place is asked in turn:
+// This module resolves the value of each global flag. In order of precedence, it comes from:
 //
-//     flag, context named for this command, variable, context chosen by `use`, default
+//     flag, context named for this command, variable, context selected by `use`, default
 //
-// Credentials stay with the cluster and the user that they were given for, so some values do not
-// count although nobody else has one: variables about the cluster, when ETCDCTL_ENDPOINTS says that
-// it is another one than the context; the password of one user, when a layer before names another.
-// Without a context all is as with etcdctl: value by value.
+// Credentials must stay with the cluster and user that they were given for, so some values are
+// ignored even if no other layer has one. Cluster variables are ignored if ETCDCTL_ENDPOINTS points
+// to a cluster other than the named context, and a user's password is ignored if a higher layer
+// names another user. Without a context, each value is resolved independently, as in etcdctl.
 //
-// A variable that cannot be read is an error, unlike in etcdctl: a script that sets a time limit
-// means it. Other variables named ETCDCTL_ are not ours to judge (ETCDCTL_API is in every
+// Unlike in etcdctl, a variable that cannot be parsed is an error, so that a timeout set by a
+// script is never silently dropped. Unknown ETCDCTL_ variables are common (ETCDCTL_API is in every
 // tutorial), so only --debug mentions them.
 import { formatGoDuration } from '../../protocol/etcd/duration.js'
 import { type Environment, goQuote, UsageError } from './command.js'
@@ -27,24 +27,28 @@ import {
 } from './global-flags.js'
 import type { Flag, ParsedArgs } from './parse.js'
 
-/** One layer of settings. Undefined: it says nothing about the flag. */
+/** One layer of settings. `value` returns undefined if the layer does not set the flag. */
 interface SettingsLayer {
   readonly origin: SettingOrigin
   value(flag: GlobalFlag): unknown
 }
 
-/** What is about one cluster, and must not go to another. */
+/** The flags that are specific to one cluster and must not be applied to another. */
 const clusterKeys: ReadonlySet<GlobalFlagKey> = new Set([
   ...(['endpoints', 'discoverySrv', 'discoverySrvName', 'insecureDiscovery'] as const),
   ...(['insecureTransport', 'insecureSkipTlsVerify', 'cacert', 'cert', 'key'] as const),
   ...(['user', 'password', 'authJwtToken'] as const),
 ])
 
+/** The parsed command line and the environment, from which settings are resolved. */
 export interface SettingsInput {
   readonly parsed: Pick<ParsedArgs, 'explicitFlags' | 'values'>
   readonly env: Environment
 }
 
+/**
+ * Resolves every global flag from the command line, the environment, `context` and the defaults.
+ */
 export function resolveSettings(
   { parsed, env }: SettingsInput,
   context?: ClusterContext,
@@ -66,7 +70,10 @@ export function resolveSettings(
   )
 }
 
-/** For a cluster beside the one that the command is about: it has its own settings or none. */
+/**
+ * Resolves the settings for a second cluster. Its cluster-specific settings come only from
+ * `context`.
+ */
 export function resolveOtherClusterSettings(
   { parsed, env }: SettingsInput,
   context: ClusterContext,
@@ -98,7 +105,10 @@ const withoutClusterKeys = (layer: SettingsLayer): SettingsLayer => withoutKeys(
 
 const identityKeys: ReadonlySet<GlobalFlagKey> = new Set(['user', 'password', 'authJwtToken'])
 
-/** The first layer that names a user does so alone; a password without one is for that user. */
+/**
+ * Merges layers that include a context. The first layer that names a user overrides the credentials
+ * of all others that name one. A password in a layer without a user applies to that user.
+ */
 function mergeWithContext(layers: readonly SettingsLayer[], context: ClusterContext): Settings {
   const userFlags = globalFlags.filter(({ key }) => key === 'user' || key === 'authJwtToken')
   const namesUser = layers.map((layer) => userFlags.some((flag) => !!layer.value(flag)))
@@ -124,12 +134,12 @@ function mergeLayers(layers: readonly SettingsLayer[]): Settings {
   const values: Partial<Record<GlobalFlagKey, unknown>> = {}
   for (const { flag, value } of all) values[flag.key] = value
   const timeout = all.find(({ flag }) => flag.key === 'commandTimeoutMs')
-  // Each key has a value of the type that its flag reads.
+  // The cast is safe because each value was produced by the parser or the default of its flag.
   const options = { ...values, isCommandTimeoutSet: timeout?.origin !== 'default' } as GlobalOptions
   return { all, options, context: undefined, passwordCommand: undefined }
 }
 
-/** The value that the flag's variable holds; undefined without one, or with an empty one. */
+/** Parses the flag's environment variable. Returns undefined if it is unset or empty. */
 export function parseEnvVariable(flag: Pick<Flag, 'name' | 'parse'>, env: Environment): unknown {
   const variable = envVariableName(flag.name)
   const text = env[variable]
@@ -143,7 +153,10 @@ export function parseEnvVariable(flag: Pick<Flag, 'name' | 'parse'>, env: Enviro
   }
 }
 
-/** What --debug says first: one line a flag, by name, as the variable that would set it. */
+/**
+ * Formats the settings for --debug: one line per flag, sorted, in the form of its environment
+ * variable.
+ */
 export function formatDebugSettings(
   parsed: ParsedArgs,
   { options, context }: { options: GlobalOptions; context?: { name: string } | undefined },
@@ -170,7 +183,7 @@ export function formatDebugSettings(
   return lines.map((line) => `${line}\n`).join('')
 }
 
-/** A value as the flag would take it, without what is secret. */
+/** Formats a flag's value for display, with secrets masked. */
 export function formatMaskedValue(flag: GlobalFlag, value: unknown): string {
   if (flag.isSecret) return value === '' ? '' : '***'
   if (flag.key === 'user') return String(value).replace(/:.*/s, ':***')
@@ -178,6 +191,7 @@ export function formatMaskedValue(flag: GlobalFlag, value: unknown): string {
   return Array.isArray(value) ? `[${text}]` : text
 }
 
+/** Formats a value in the syntax that the flag accepts. Secrets are not masked. */
 export function formatFlagValue(flag: GlobalFlag, value: unknown): string {
   if (flag.placeholder === 'duration')
     return formatGoDuration(BigInt(Math.round(Number(value) * 1e6)))

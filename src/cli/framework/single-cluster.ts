@@ -1,14 +1,20 @@
-// one-cluster.ts: keeps changes out of a mix. --endpoints may name two clusters by mistake, and the
-// parts of a change would go to whichever answers. The ids are compared before the first write.
-// A single put, del or txn stays one call: it cannot fall apart.
+// This module checks that all endpoints belong to one cluster before a multi-request change starts.
+// If --endpoints names two clusters by mistake, the requests could be split between them. A single
+// put, del or txn is one RPC and does not need this check.
 import type { Connection, ConnectOptions } from '../../connection/connect.js'
 import type { OtherCluster } from '../../data/keyspace/source-spec.js'
 import { type CommandContext, CommandError } from './command.js'
 
-/** For a member on the other side of the world. A closed port takes no time. */
+/**
+ * The probe timeout, long enough for a member on another continent. A closed port fails
+ * immediately.
+ */
 const probeTimeoutMs = 1000
 
-/** @throws CommandError, before anything is written, that says where each endpoint belongs */
+/**
+ * Compares the cluster IDs of the endpoints of `otherCluster`, or of the current cluster.
+ * @throws CommandError if they differ; the message lists the cluster of each endpoint
+ */
 export async function requireSingleCluster(
   ctx: CommandContext,
   otherCluster?: OtherCluster,

@@ -1,5 +1,6 @@
-// sources.ts: where a browsing command reads from, and which part of it: the flags that all of them
-// share. Without --from it is the cluster that the global flags name, as it is now.
+// This module implements --from and --separator, and opens the source that a command reads keys
+// from: a cluster, a backup, an export or a data directory. Without --from, the source is the
+// current state of the cluster that the global flags describe.
 
 import type { Connection } from '../../connection/connect.js'
 import { openEnd } from '../../connection/key-range.js'
@@ -16,10 +17,15 @@ import { displayText } from '../output/display-text.js'
 import { argToBytes, type CommandContext, UsageError } from './command.js'
 import { ValueError } from './flag-values.js'
 
+/** The description of --from. */
 export const fromFlagHelp =
   'read from a revision, a backup (FILE@REV, FOLDER@14:05, FOLDER@20m), an export, a data ' +
   'directory, or a cluster (URL or context)'
 
+/**
+ * Parses the value of --from or --to.
+ * @throws ValueError
+ */
 export function parseSourceFlag(text: string): SourceSpec {
   try {
     return parseSourceSpec(text)
@@ -34,7 +40,10 @@ export function parseSeparator(text: string): Buffer {
   return argToBytes(text)
 }
 
-/** `staging` is a context where there is one of that name, and `./staging` always a file. */
+/**
+ * Turns a path into a context reference if a context has that name. `staging` may be a context, but
+ * `./staging` is always a file.
+ */
 export async function resolveContextName(
   ctx: Pick<CommandContext, 'hasContext'>,
   spec: SourceSpec | undefined,
@@ -44,7 +53,7 @@ export async function resolveContextName(
   return { kind: 'cluster', context, ...moment }
 }
 
-/** The folder of the backup that a context names for its cluster. */
+/** Returns the backup directory that the source's context configures, if any. */
 async function contextBackupPath(
   ctx: CommandContext,
   spec: SourceSpec,
@@ -56,7 +65,7 @@ async function contextBackupPath(
   return (await readContexts(locateContextsFile(ctx.env))).context(spec.context, true).backup
 }
 
-/** To the cluster that a source is; the one that the flags name where it is none. */
+/** Connects to the cluster that `spec` names, or to the current cluster if it names no other. */
 export async function connectToSource(
   ctx: CommandContext,
   spec: SourceSpec | undefined,
@@ -65,7 +74,10 @@ export async function connectToSource(
   return otherCluster === undefined ? ctx.connect() : ctx.connectTo(otherCluster)
 }
 
-/** Whoever asks for it closes it. */
+/**
+ * Opens a source, which the caller must close. If the cluster's context has a backup, a point in
+ * time or a compacted revision is read from that backup.
+ */
 export async function openCommandSource(
   ctx: CommandContext,
   spec: SourceSpec | undefined,
@@ -80,7 +92,7 @@ export async function openCommandSource(
   return openSpec(ctx, { kind: 'path', path, revision })
 }
 
-/** Whether the cluster has compacted the revision: its backup answers then. */
+/** Returns whether the cluster has compacted the revision of `source`. */
 async function isCompacted(source: Source): Promise<boolean> {
   try {
     await source.counts([{ key: openEnd, range_end: Buffer.alloc(0) }])
@@ -101,7 +113,7 @@ function openSpec(ctx: CommandContext, spec: SourceSpec, backupPath?: string): P
     get context() {
       return ctx.settings.context?.name
     },
-    // A listing may take longer than one answer may.
+    // The timeout applies to each RPC, because a whole listing may take longer.
     get call() {
       return { deadlineMs: ctx.globals.commandTimeoutMs }
     },
@@ -115,6 +127,7 @@ function openSpec(ctx: CommandContext, spec: SourceSpec, backupPath?: string): P
   })
 }
 
+/** Opens a source, calls `action` with it, and closes it. */
 export async function withSource<T>(
   ctx: CommandContext,
   spec: SourceSpec | undefined,
@@ -129,8 +142,8 @@ export async function withSource<T>(
 }
 
 /**
- * An empty answer is no failure; a person may wonder, though.
- * @throws SourceError where an export says nothing about the level
+ * Reports on a terminal that a prefix has no keys, which is not an error.
+ * @throws SourceError if the source is an export that does not cover the prefix
  */
 export async function reportNoKeys(
   ctx: CommandContext,

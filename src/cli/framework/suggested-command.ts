@@ -1,12 +1,11 @@
-// printed-command.ts: a command that tsctl prints for a person to run: an undo, a remedy, the next
-// step. It names the cluster that it is about, because by the time it is pasted another context may
-// count, or other variables:
+// This module formats commands that tsctl suggests to the user, such as an undo, a remedy or a next
+// step. Each command names its cluster explicitly, because the current context or the environment
+// may have changed by the time it is pasted:
 //
-//     tsctl --context prod rollback --changes 26    the guards of prod stay on
+//     tsctl --context prod rollback --changes 26    (the guards of prod still apply)
 //     tsctl --endpoints https://10.0.0.7:2379 --user root rollback --changes 26
 //
-// It never holds a password. A text that needs only the beginning, as `tsctl --context prod`, asks
-// for a command without words.
+// A suggested command never contains a password.
 import path from 'node:path'
 import type { OtherCluster } from '../../data/keyspace/source-spec.js'
 import type { CommandContext } from './command.js'
@@ -15,8 +14,9 @@ import { parseEnvVariable } from './settings.js'
 import { shellQuote } from './shell-quote.js'
 
 /**
- * For the cluster that the flags of `ctx` name, or for another one that it works with (see
- * other-cluster.ts). Without `ctx` for commands that talk to no cluster.
+ * Formats a tsctl command line for the cluster of `ctx`, or for `otherCluster` if it is given. Omit
+ * `ctx` for commands that need no cluster. With empty `args`, the result is only the start, such as
+ * `tsctl --context prod`.
  */
 export function formatSuggestedCommand(
   args: readonly string[],
@@ -43,7 +43,7 @@ function clusterArgs(
   { settings, env }: Pick<CommandContext, 'settings' | 'env'>,
   otherCluster: OtherCluster | undefined,
 ): readonly string[] {
-  // The other cluster has nothing from the flags of this one.
+  // Another cluster's context does not inherit any flags from this command.
   if (otherCluster !== undefined && 'context' in otherCluster)
     return ['--context', otherCluster.context]
   const { all, options, context } = settings
@@ -65,7 +65,9 @@ function clusterArgs(
   ]
 }
 
-/** A context has its own. */
+/**
+ * Returns --s3-endpoint if a flag or variable set it. A value from a context need not be repeated.
+ */
 function bucketArgs({ settings }: Pick<CommandContext, 'settings'>): readonly string[] {
   const { flag, value, origin } =
     settings.all.find((setting) => setting.flag.key === 's3Endpoint') ?? {}
@@ -76,7 +78,7 @@ function flagArgs({ name, key, isBoolean }: GlobalFlag, value: unknown): readonl
   if (isBoolean) return [value === true ? `--${name}` : `--${name}=${value}`]
   const text = String(value)
   if (key === 'user') return text === '' ? [] : [`--${name}`, text.replace(/:.*/s, '')]
-  // It may be pasted in another folder.
+  // Make paths absolute, because the command may be pasted in another directory.
   return [`--${name}`, fileKeys.includes(key) && text !== '' ? path.resolve(text) : text]
 }
 

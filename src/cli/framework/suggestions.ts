@@ -1,6 +1,7 @@
-// mistyped.ts: what is said of a line that cannot be understood: the error, what may have been
-// meant, and where the help is. Loaded after such a line only. Under the names of etcd's own tools
-// it is their text: a page of usage, and no words of other tools.
+// This module formats the error for a command line that cannot be parsed: the message, "Did you
+// mean this?" suggestions, and a pointer to help. It is loaded only after such an error. When the
+// CLI is invoked as etcdctl or etcdutl, it prints what they print: the full usage, and no
+// suggestions based on other tools.
 import { goQuote } from './command.js'
 import { usageText } from './help.js'
 import type { ParseError } from './parse.js'
@@ -12,7 +13,7 @@ import {
   UnknownCommandError,
 } from './resolve-command.js'
 
-/** Words that people bring along from other tools, and from etcd 2. */
+/** Maps command names from other tools and from etcd 2 to the equivalent tsctl commands. */
 const foreignCommands: Readonly<Record<string, readonly string[]>> = {
   cat: ['get'],
   'cluster-health': ['status', 'endpoint health'],
@@ -41,7 +42,7 @@ const foreignCommands: Readonly<Record<string, readonly string[]>> = {
   write: ['put'],
 }
 
-/** The same for the words of groups: each line means one thing. */
+/** Groups of subcommand names that are synonyms. */
 const subcommandSynonyms: readonly (readonly string[])[] = [
   ['add', 'create', 'new', 'grant', 'set'],
   ['remove', 'delete', 'del', 'rm', 'revoke', 'disarm'],
@@ -53,7 +54,10 @@ const subcommandSynonyms: readonly (readonly string[])[] = [
   ['passwd', 'password'],
 ]
 
-/** `backup FILE` of other tools, and `backup --data-dir … --backup-dir …` of etcd 2. */
+/**
+ * Returns suggestions for the `backup FILE` of other tools and etcd 2's `backup --data-dir …
+ * --backup-dir …`.
+ */
 const backupSuggestions = (input: string): readonly string[] =>
   input === 'restore' ? ['snapshot restore'] : ['snapshot save', 'backup follow']
 
@@ -68,7 +72,7 @@ const foreignFlags: Readonly<Record<string, string>> = {
   username: 'user',
 }
 
-/** All that standard error gets. */
+/** Returns the complete text for standard error. */
 export async function formatCommandLineError(
   error: UnknownCommandError | ParseError,
   argv: readonly string[],
@@ -119,7 +123,7 @@ const formatSuggestions = (suggestions: readonly string[]): string =>
     ? ''
     : `\nDid you mean this?\n${suggestions.map((suggestion) => `\t${suggestion}\n`).join('')}\n`
 
-/** Edits between a typed word and a name that is still taken to be meant. */
+/** The maximum edit distance at which a name is still suggested. */
 const editDistanceMax = 2
 
 function similarCommands(input: string, table: readonly CommandEntry[]): string[] {
@@ -131,7 +135,7 @@ function similarCommands(input: string, table: readonly CommandEntry[]): string[
 const isSimilar = (input: string, name: string): boolean =>
   name.startsWith(input) || editDistance(input, name) <= editDistanceMax
 
-/** The nearest ones only: there are many flags, and most are short. */
+/** Returns only the closest flags, because there are many flags and most have short names. */
 function similarFlags(input: string, { flags }: ResolvedCommand): string[] {
   const names = flags.map(({ name }) => name)
   const equivalent = foreignFlags[input]
@@ -146,7 +150,7 @@ function similarFlags(input: string, { flags }: ResolvedCommand): string[] {
   return closestNames.map((name) => `--${name}`)
 }
 
-/** Levenshtein's distance: letters to add, drop or change to make one word of the other. */
+/** Returns the Levenshtein distance between two strings. */
 function editDistance(from: string, to: string): number {
   let row = Array.from({ length: to.length + 1 }, (_, i) => i)
   for (let i = 1; i <= from.length; i++) {

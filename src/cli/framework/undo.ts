@@ -1,5 +1,6 @@
-// undo.ts: what is said after a command has changed many keys: the command that undoes it. The old
-// values are kept on this machine, because the cluster forgets them at its next compaction.
+// This module records what a bulk change overwrote and prints the `rollback` command that undoes
+// it. The old values are saved on this machine, because the cluster discards them at its next
+// compaction.
 import path from 'node:path'
 import type { CommitInfo } from '../../data/keyspace/apply.js'
 import type { OtherCluster } from '../../data/keyspace/source-spec.js'
@@ -11,27 +12,35 @@ import { ValueError } from './flag-values.js'
 import { clusterEndpoints } from './other-cluster.js'
 import { formatSuggestedCommand } from './suggested-command.js'
 
+/** Collects the old values of the keys that a command changes. */
 export interface UndoRecorder {
-  /** False: the old values are not kept, which tell() says. */
+  /**
+   * Records the previous state of keys that one revision changed. Returns false if old values are
+   * not being saved, which `finish()` reports.
+   */
   add(keys: readonly UndoEntry[], commit: CommitInfo): Promise<boolean>
-  /** The old values of a revision are not to be had. */
+  /** Records that the old values of a revision could not be read or saved. */
   fail(commit: CommitInfo, error: unknown): void
-  /** Prints the command, if anything was changed. */
+  /** Saves the record and prints the undo command, if anything was changed. */
   finish(otherCluster?: OtherCluster): Promise<void>
 }
 
-/** Undefined where there is no home directory, nor another place. */
+/**
+ * Returns tsctl's state directory, or undefined if neither XDG_STATE_HOME nor a home directory is
+ * set.
+ */
 function stateDirectory({
   XDG_STATE_HOME: stateHome,
   HOME,
   USERPROFILE,
 }: Environment): string | undefined {
   const home = HOME || USERPROFILE
-  // A relative one is no place: it would be another in every folder.
+  // Ignore a relative XDG_STATE_HOME, which would depend on the working directory.
   if (stateHome !== undefined && path.isAbsolute(stateHome)) return path.join(stateHome, 'tsctl')
   return home && path.join(home, '.local', 'state', 'tsctl')
 }
 
+/** Returns where old values are saved, or undefined if there is no state directory. */
 export function undoLocation({ env, files, clock }: CommandContext): UndoFolder | undefined {
   const folder = stateDirectory(env)
   return folder === undefined ? undefined : { files, folder, wallMs: clock.wall() }
@@ -81,7 +90,7 @@ export function createUndoRecorder(ctx: CommandContext): UndoRecorder {
         const consequence = 'the undo works only until the next compaction of the cluster'
         ctx.warn(`the old values could not be saved here (${failureReason}): ${consequence}\n`)
       }
-      // Without the old values not every key may have been seen.
+      // After a failure, some changed keys may not have been recorded, so the prefix is unreliable.
       const prefixArg =
         failureReason === undefined && commonPrefix !== undefined
           ? formatPrefixArg(commonPrefix)
@@ -93,7 +102,7 @@ export function createUndoRecorder(ctx: CommandContext): UndoRecorder {
   }
 }
 
-/** What all keys begin with, so that the undo looks at no others. */
+/** The common prefix of all changed keys, which limits the keys that the rollback has to read. */
 interface CommonPrefix {
   readonly prefix: Buffer
   readonly isOneKey: boolean
@@ -107,20 +116,26 @@ function widenPrefix(commonPrefix: CommonPrefix | undefined, key: Buffer): Commo
   return { prefix: prefix.subarray(0, end), isOneKey: false }
 }
 
-/** Empty where a shell or a person could not read it. */
+/**
+ * Returns the key or prefix argument for `rollback`, or '' if it is unprintable or looks like a
+ * flag.
+ */
 function formatPrefixArg({ prefix, isOneKey }: CommonPrefix): string {
   const bytes = isOneKey ? prefix : prefix.subarray(0, prefix.lastIndexOf('/') + 1)
   const text = bytes.toString()
   return text.startsWith('-') || /[\p{C}\ufffd]/u.test(text) ? '' : text
 }
 
-/** Others may have written between the revisions of a change, and their work is not undone. */
+/**
+ * An inclusive range of revisions. A change may need several, because revisions that other clients
+ * wrote in between must not be undone.
+ */
 export interface RevisionRange {
   readonly first: number
   readonly last: number
 }
 
-/** As `rollback --changes` takes them: `1835-1841,1850`. */
+/** Formats revisions as `rollback --changes` accepts them: `1835-1841,1850`. */
 export function formatRevisionRanges(revisions: readonly number[]): string {
   const ranges: { first: number; last: number }[] = []
   for (const revision of revisions.toSorted((a, b) => a - b)) {
@@ -131,7 +146,10 @@ export function formatRevisionRanges(revisions: readonly number[]): string {
   return ranges.map(({ first, last }) => (first === last ? first : `${first}-${last}`)).join(',')
 }
 
-/** Newest first, the order in which changes are taken back. */
+/**
+ * Parses the value of `rollback --changes`. The ranges are sorted newest first, the order in which
+ * they are undone.
+ */
 export function parseRevisionRanges(text: string): RevisionRange[] {
   const ranges = text.split(',').map((part) => {
     const [, from = '', to = from] = /^(\d+)(?:-(\d+))?$/.exec(part.trim()) ?? []

@@ -1,10 +1,13 @@
-// waiting.ts: says on a terminal what a command waits for, if it still does after a moment. An
-// empty screen looks like a command that hangs.
+// This module prints what a command is waiting for after a short delay, because a silent command
+// looks hung.
 import type { CommandContext } from './command.js'
 
 const noticeDelayMs = 400
 
-/** Nothing more is said once the answer is called. Scripts and etcdctl say nothing at all. */
+/**
+ * Schedules the notice and returns a function that cancels it. Nothing is printed without a
+ * terminal, or when the CLI is invoked as etcdctl.
+ */
 export function scheduleWaitingNotice(
   ctx: Pick<CommandContext, 'clock' | 'program' | 'stderr' | 'warn'>,
   message: string,

@@ -1,23 +1,25 @@
-// box.ts: draws tables in boxes.
+// This module draws tables with borders.
 //
-// ASCII is the look of etcdctl 3.4 to 3.6, and the default; Unicode is that of 3.7. Both have the
-// columns of 3.7, and cells are not wrapped, whatever the terminal's width.
+// The default ASCII style is that of etcdctl 3.4 to 3.6, and the Unicode style is that of 3.7. Both
+// have the columns of 3.7. Cells are never wrapped, regardless of the terminal's width.
 //
-// cli-table3 draws tables of up to libraryRowsMax rows. It needs all rows at once, and its time
-// grows with their square, so newBoxDrawer() streams the same bytes for larger and endless tables.
+// cli-table3 draws tables of up to `maxLibraryRows` rows. It needs all rows at once and takes
+// quadratic time, so `newBoxDrawer()` streams identical output for larger and unbounded tables.
 import CliTable3 from 'cli-table3'
 import { noPaint, type Paint, type TextStyle } from './colors.js'
 import type { TableStyle } from './result.js'
 
 type Row = readonly string[]
 
+/** The text of a table: its column titles and its cells. */
 export interface TableText {
   titles: readonly string[]
   rows: readonly Row[]
-  /** Of each column: whether it is aligned left; the others stand right, as in etcdctl. */
+  /** For each column, whether it is left-aligned. The others are right-aligned, as in etcdctl. */
   isLeftAligned: readonly boolean[]
 }
 
+/** The border style and the colors of a table. */
 export interface TableAppearance {
   tableStyle: TableStyle
   paint: Paint
@@ -26,16 +28,21 @@ export interface TableAppearance {
 /** cli-table3 takes 0.4 s for 1,000 rows. */
 const maxLibraryRows = 50
 
-/** Rows per chunk of a large table, which would take much memory as one string. */
+/**
+ * The number of rows per output chunk. A large table would use a lot of memory as a single string.
+ */
 const rowsPerChunk = 200
 
-/** One space on each side of a cell. */
+/** The padding of a cell: one space on each side. */
 const cellPadding = 2
 
-/** The bars left and right of a table with one cell. */
+/** The combined width of the left and right borders. */
 const outerBordersWidth = 2
 
-/** Each border has a left end, what stands between two columns, and a right end. */
+/**
+ * The border characters of each style. `top`, `middle` and `bottom` each list the left end, the
+ * column junction and the right end.
+ */
 const borderChars = {
   ascii: { line: '-', bar: '|', top: '+++', middle: '+++', bottom: '+++' },
   unicode: { line: '─', bar: '│', top: '┌┬┐', middle: '├┼┤', bottom: '└┴┘' },
@@ -48,6 +55,7 @@ export function drawTable(table: TableText, appearance: TableAppearance): Iterab
   return isSmall ? [drawWithLibrary(table, appearance)] : drawStreaming(table, appearance)
 }
 
+/** Draws a table with cli-table3. */
 export function drawWithLibrary(
   { titles, rows, isLeftAligned }: TableText,
   appearance: TableAppearance,
@@ -67,7 +75,7 @@ export function drawWithLibrary(
     )
   }
   const text = `${table.toString()}\n`
-  // etcdctl's ASCII table has the line below the header even when no row follows.
+  // etcdctl's ASCII table has the line below the header even if there are no rows.
   const needsExtraBorder = rows.length === 0 && appearance.tableStyle === 'ascii'
   return needsExtraBorder ? text + text.slice(0, text.indexOf('\n') + 1) : text
 }
@@ -93,6 +101,7 @@ function libraryChars(tableStyle: TableStyle): Record<CliTable3.CharName, string
   }
 }
 
+/** Draws the same table as `drawWithLibrary()`, in chunks and in linear time. */
 export function* drawStreaming(
   { titles, rows, isLeftAligned }: TableText,
   appearance: TableAppearance,
@@ -102,7 +111,8 @@ export function* drawStreaming(
   )
   const drawer = newBoxDrawer({ titles, widths, isLeftAligned, widthOf: cellWidth }, appearance)
   yield drawer.header
-  // Without rows the Unicode form goes from the header to the bottom; ASCII draws both lines.
+  // Without rows, the Unicode style omits the line below the header, whereas the ASCII style draws
+  // it.
   if (rows.length > 0 || appearance.tableStyle === 'ascii') yield drawer.separator
   for (let start = 0; start < rows.length; start += rowsPerChunk) {
     yield rows
@@ -113,22 +123,23 @@ export function* drawStreaming(
   yield drawer.bottom
 }
 
-/** The columns that the longest line of a cell takes. */
+/** Returns the width of the cell's longest line, in terminal columns. */
 function cellWidth(cell: string): number {
   if (/^[\x20-\x7e]*$/.test(cell)) return cell.length
-  // cli-table3 has its own version of string-width, and both drawers must measure alike.
+  // Measure with cli-table3, because it has its own version of string-width and both drawers must
+  // agree.
   const table = new CliTable3({ style: { head: [], border: [] } })
   table.push([cell])
   return table.width - outerBordersWidth - cellPadding
 }
 
 interface Layout extends Pick<TableText, 'titles' | 'isLeftAligned'> {
-  /** No line of a cell may be wider than its column. */
+  /** The width of each column. No line of a cell may be wider. */
   widths: readonly number[]
   widthOf(line: string): number
 }
 
-/** The parts of a box; each is one or more whole lines. */
+/** The parts of a table. Each consists of one or more whole lines. */
 export interface BoxDrawer {
   readonly header: string
   readonly separator: string
@@ -136,7 +147,10 @@ export interface BoxDrawer {
   readonly bottom: string
 }
 
-/** The streaming drawer: with fixed column widths, it draws each row without knowing the others. */
+/**
+ * Returns a streaming drawer. The column widths are fixed, so each row is drawn independently of
+ * the others.
+ */
 export function newBoxDrawer(
   { titles, widths, isLeftAligned, widthOf }: Layout,
   appearance: TableAppearance,
@@ -184,7 +198,7 @@ export function newBoxDrawer(
   }
 }
 
-/** Colour for what a person looks for in a report: what is well, what is not. */
+/** Colors a cell that indicates success or failure, based on its column title and its text. */
 export function paintCell(text: string, title: string, { paint }: TableAppearance): string {
   if (paint === noPaint) return text
   const style = cellStyles[`${title} ${text}`] ?? cellStyles[title]

@@ -1,5 +1,5 @@
-// change-rows.ts: how keys differ, as rows: for `diff`, and for commands that say what they would
-// change. In the format simple a mark and the key, and below them how the value changes:
+// This module formats changes to keys as rows, for `diff` and for commands that preview their
+// changes. The simple format prints a mark and the key, followed by a diff of the value:
 //
 //     + app/new        ~ app/mode        - app/old
 //         +1               -live             -7
@@ -14,18 +14,19 @@ import type { ValueChange, ValueDiff } from './value-diff.js'
 
 export type ChangeMark = '+' | '-' | '~'
 
-/** `+`: the key is new, `-`: it is gone, `~`: it has another value. */
+/** Returns `+` for an added key, `-` for a deleted key and `~` for a key whose value changed. */
 export const changeMark = ({ before, after }: ValueChange): ChangeMark =>
   before === undefined ? '+' : after === undefined ? '-' : '~'
 
 interface ChangeColumnOptions {
-  /** What each mark is called in the column `change`. */
+  /** The text for each mark in the `change` column. */
   readonly names: Readonly<Record<ChangeMark, string>>
-  /** Whether there are columns for the values, too. */
+  /** Whether to include the `before` and `after` columns. */
   readonly hasValues: boolean
   readonly decode?: Decode | undefined
 }
 
+/** Returns the columns `change` and `key`, and optionally `before` and `after`. */
 export function changeColumns({
   names,
   hasValues,
@@ -40,7 +41,7 @@ export function changeColumns({
     : keyColumns
 }
 
-/** Of a value in a table. */
+/** The number of bytes of a value that a table cell shows. */
 const maxPreviewBytes = 60
 
 const valueColumn = (name: 'before' | 'after', decode?: Decode): Column<ValueChange> => ({
@@ -50,7 +51,7 @@ const valueColumn = (name: 'before' | 'after', decode?: Decode): Column<ValueCha
   cell: ({ [name]: value }) => value && previewText(value, maxPreviewBytes),
 })
 
-/** The row in the format simple. */
+/** Returns a function that writes a change in the simple format. */
 export const newChangeWriter =
   (diff: ValueDiff | undefined, paint: Paint) =>
   (out: OutputBuffer, change: ValueChange): void => {

@@ -1,5 +1,5 @@
-// changed-lines.ts: two texts as one list of lines, with a mark before those that only one of them
-// has. Loaded for that alone, as it needs the library.
+// This module merges two texts into one list of lines, marking the added and removed ones. It is a
+// separate module so that the diff library is loaded only when it is needed.
 import { diffArrays } from 'diff'
 
 interface MarkedLine {
@@ -7,13 +7,20 @@ interface MarkedLine {
   readonly text: string
 }
 
-/** The time to find the shortest list grows with the square of the changes. */
+/**
+ * The limit on the edit distance, because finding the shortest diff takes time quadratic in the
+ * number of changes.
+ */
 const maxEdits = 2000
 
-/** A comma at the end is no difference: in JSON it comes and goes with the line below. */
+/** Ignores a trailing comma, because in JSON it depends only on whether another line follows. */
 const comparator = (left: string, right: string): boolean =>
   left === right || left.replace(/,$/, '') === right.replace(/,$/, '')
 
+/**
+ * Returns all lines of both texts, marked `-` if removed, `+` if added and with a space if
+ * unchanged.
+ */
 export function diffLines(before: string, after: string): readonly MarkedLine[] {
   const [oldLines, newLines] = [splitLines(before), splitLines(after)]
   const changes = diffArrays(oldLines, newLines, { comparator, maxEditLength: maxEdits })

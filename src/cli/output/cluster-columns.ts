@@ -1,5 +1,5 @@
-// cluster-columns.ts: the columns of endpoints and snapshot files: the tables that
-// etcdctl has. In the format simple the same cells stand on a line, separated by commas.
+// This module defines the columns of etcdctl's tables for endpoints and snapshot files. The simple
+// format prints the same cells on one line, separated by commas.
 import type { StatusResponse } from '../../protocol/etcd/gen/rpc.js'
 import type { Column } from './column.js'
 import { hexId, humanSize, notInUsePercent } from './numbers.js'
@@ -18,6 +18,7 @@ function sizeColumn(name: string, title: string, field: keyof StatusResponse & `
 const notInUseText = ({ response: { dbSizeInUse, dbSize } }: StatusRow): string =>
   notInUsePercent(dbSizeInUse, dbSize)
 
+/** The columns of `endpoint status`. */
 export const statusColumns: readonly Column<StatusRow>[] = [
   { name: 'endpoint', value: ({ endpoint }) => endpoint },
   { name: 'id', value: (row) => hexId(memberId(row)) },
@@ -45,6 +46,7 @@ export const statusColumns: readonly Column<StatusRow>[] = [
   { name: 'downgradeEnabled', value: ({ response }) => response.downgradeInfo?.enabled ?? false },
 ]
 
+/** The columns of `endpoint hashkv`. */
 export const hashKvColumns: readonly Column<ResultOf<'endpointHashKv'>['rows'][number]>[] = [
   { name: 'endpoint', value: ({ endpoint }) => endpoint },
   { name: 'hash', value: ({ response }) => response.hash },

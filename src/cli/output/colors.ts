@@ -1,38 +1,43 @@
-// ink.ts: colours with a meaning, for a person at a terminal. They can be read on light and on
-// dark, and are never the only sign: a mark or a word says the same.
+// This module defines the semantic text styles for terminal output. They are readable on both light
+// and dark backgrounds. Color is never the only indicator: a symbol or the text itself always
+// carries the same information.
 
-/** The chalk style of each meaning. */
+/** The chalk style for each semantic style. */
 const chalkStyles = {
-  /** New, or well. */
+  /** Something that was added or is healthy. */
   good: 'green',
-  /** Gone, or not well. */
+  /** Something that was removed or is unhealthy. */
   bad: 'red',
   changed: 'cyan',
-  /** There is more behind it. */
+  /** A heading, or an item that can be opened, such as a directory. */
   door: 'bold',
-  /** What is repeated, or only helps. */
+  /** Repeated or secondary text. */
   faint: 'dim',
-  /** Under the cursor. */
+  /** The item under the cursor. */
   chosen: 'inverse',
-  /** Not as it is now. */
+  /** Data that does not reflect the current state. */
   past: 'yellow',
 } as const
 
+/** The name of a semantic style. */
 export type TextStyle = keyof typeof chalkStyles
 
-/** The text in that colour, or as it is where there are none. */
+/** Returns the text in the given style, or unchanged if color is disabled. */
 export type Paint = (style: TextStyle, text: string) => string
 
 export const noPaint: Paint = (_style, text) => text
 
-/** Loads chalk only for colour. The caller has decided, so chalk's own detection is not used. */
+/**
+ * Returns a `Paint` function, loading chalk only if color is enabled. The caller makes that
+ * decision, so chalk's own detection is not used.
+ */
 export async function loadPaint(isColored: boolean): Promise<Paint> {
   if (!isColored) return noPaint
   const chalk = new (await import('chalk')).Chalk({ level: 1 })
   return (style, text) => chalk[chalkStyles[style]](text)
 }
 
-/** A line of a difference, by what it begins with. */
+/** Colors a line of a diff according to its first character. */
 export function paintDiffLine(paint: Paint, line: string): string {
   const style = { '+': 'good', '-': 'bad', '~': 'changed' }[line[0] ?? ''] as TextStyle | undefined
   return style === undefined ? line : paint(style, line)

@@ -1,8 +1,11 @@
-// column-choice.ts: the columns that --columns names.
+// This module selects the columns that the --columns flag names.
 import { type Column, columnTitle } from './column.js'
 import { UnsupportedFormatError } from './result.js'
 
-/** In the order of the names, each once; all of them when there are no names. */
+/**
+ * Returns the named columns in the order of `names`, without duplicates, or all columns if there
+ * are no names. Throws `UnsupportedFormatError` for an unknown name.
+ */
 export function selectColumns<Row>(
   columns: readonly Column<Row>[],
   names: readonly string[] = [],
@@ -16,13 +19,16 @@ export function selectColumns<Row>(
     if (column === undefined) throw UnsupportedFormatError.unknownColumn(name, knownNames)
     selected.add(column)
   }
-  // Who asks for a column sees it, too, when it is empty.
+  // A column that was requested explicitly is shown even if it is empty.
   return selected.size === 0
     ? columns
     : [...selected].map((candidate) => ({ ...candidate, isOptional: false }))
 }
 
-/** `MOD REVISION` and `mod-revision` say the same as `modRevision`. */
+/**
+ * Compares column names loosely, so that `MOD REVISION` and `mod-revision` both match
+ * `modRevision`.
+ */
 const isSameName = (a: string, b: string): boolean => normalizeName(a) === normalizeName(b)
 
 const normalizeName = (name: string): string => name.replace(/[\s_-]/g, '').toLowerCase()

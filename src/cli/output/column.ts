@@ -1,43 +1,51 @@
-// column.ts: what a row says, described once for every format that prints rows.
+// `Column` describes one field of a row, once for all formats that print rows.
 //
-// A column gives a typed value. Formats for programs (jsonl, yaml, csv) write the value; formats
-// for people (table, markdown) write the cell, where there is one: 20480 bytes are `20 kB` there.
+// A column provides a typed value, which the machine-readable formats (jsonl, yaml, csv) write. It
+// may also provide a cell, which the human-readable formats (table, markdown) write instead. For
+// example, the value 20480 has the cell `20 kB`.
 import { formatJson, isList, type Value } from './value.js'
 
 export interface Column<Row> {
-  /** In camelCase: the field in jsonl and yaml, the header in csv, the word of --columns. */
+  /**
+   * The camelCase name, which is the field name in jsonl and yaml, the header in csv, and the name
+   * for --columns.
+   */
   readonly name: string
-  /** The header in tables, where it is not the name in capitals: `MOD REVISION`. */
+  /** The header in tables. The default is the name in uppercase words, such as `MOD REVISION`. */
   readonly title?: string
-  /** Aligned left in tables, as text is read best; the others stand right. */
+  /**
+   * Whether tables align the column to the left, which suits text. By default it is right-aligned.
+   */
   readonly isLeftAligned?: boolean
-  /** Tables leave the column out when no row has a value for it. */
+  /** Whether tables omit the column if no row has a value for it. */
   readonly isOptional?: boolean
   value(row: Row): Value
-  /** What a person reads instead of the value. Bytes are shown as every key and value is. */
+  /** Returns the human-readable form of the value. Bytes are rendered like any key or value. */
   cell?(row: Row): Value
 }
 
+/** Returns the header of a column in tables. */
 export const columnTitle = ({ name, title }: Pick<Column<never>, 'name' | 'title'>): string =>
   title ?? name.replace(/(?=[A-Z])/g, ' ').toUpperCase()
 
-/** How a format writes the parts of a cell. */
+/** The functions with which a format renders the bytes and strings in a cell. */
 export interface CellRenderer {
-  /** A key or value. */
+  /** Renders a key or value. */
   bytes(bytes: Uint8Array): string
   text(text: string): string
 }
 
-/** The text of a cell, which may have several lines. */
+/** Returns the text of a cell, which may have several lines. */
 export const cellText = <Row>(column: Column<Row>, row: Row, renderer: CellRenderer): string =>
   renderValue(column.cell === undefined ? column.value(row) : column.cell(row), renderer)
 
+/** Renders any value as the text of a cell. */
 export function renderValue(value: Value, renderer: CellRenderer): string {
   if (value === undefined) return ''
   if (typeof value === 'string') return renderer.text(value)
   if (value instanceof Uint8Array) return renderer.bytes(value)
   if (isList(value)) {
-    // Keys may hold commas, and there may be many.
+    // Keys may contain commas and there may be many, so each gets its own line.
     const separator = value.some((item) => item instanceof Uint8Array) ? '\n' : ', '
     return value.map((item) => renderValue(item, renderer)).join(separator)
   }
@@ -46,5 +54,6 @@ export function renderValue(value: Value, renderer: CellRenderer): string {
 
 const renderer = { bytes: String, text: (text: string) => text }
 
+/** Formats a row for the simple format: one line of comma-separated cells. */
 export const formatRowLine = <Row>(columns: readonly Column<Row>[], row: Row): string =>
   `${columns.map((column) => cellText(column, row, renderer)).join(', ')}\n`

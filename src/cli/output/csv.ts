@@ -1,14 +1,14 @@
-// csv.ts: rows as RFC 4180 has them, for spreadsheets and scripts.
+// This module implements the csv format (RFC 4180), for spreadsheets and scripts.
 //
 //     key,value,modRevision
 //     "/app/name","a ""b""",12
 //
-// Text is always quoted and numbers never are, so that a reader that cares can tell 12 from "12".
-// Lines end with a line feed alone: spreadsheets take it, and scripts that split lines do not find
-// a carriage return at the end of the last field.
+// Text is always quoted and numbers never are, so that a parser can distinguish 12 from "12". Lines
+// end with a line feed alone. Spreadsheets accept that, and scripts that split lines do not get a
+// carriage return at the end of the last field.
 //
-// A spreadsheet takes a text that begins like a formula for one, and runs it. An apostrophe in
-// front of it, by custom, says that it is text.
+// A spreadsheet evaluates text that starts like a formula. Such text is prefixed with an
+// apostrophe, which by convention marks it as literal text.
 import { isUtf8 } from 'node:buffer'
 import { bufferView, quoteGoString } from '../../protocol/etcd/quote.js'
 import { type CellRenderer, type Column, renderValue } from './column.js'
@@ -31,7 +31,8 @@ export const newCsv = ({ hex }: FormatSettings): RowFormat => {
         columns.forEach((column, index) => {
           if (index > 0) out.ascii(',')
           const value = csvValue(column, row)
-          // Most keys and values are plain. To make strings of them would take twice the time.
+          // Most keys and values need no escaping and are copied directly. Converting them to
+          // strings would take twice as long.
           const canCopy = !hex && value instanceof Uint8Array && needsNoEscaping(value)
           if (canCopy && isSafeFirstByte(value[0])) out.ascii('"').bytes(value).ascii('"')
           else out.text(formatField(value, renderer))
@@ -43,7 +44,10 @@ export const newCsv = ({ hex }: FormatSettings): RowFormat => {
   }
 }
 
-/** The exact value. Only an object has no form here, so that its short text stands for it. */
+/**
+ * Returns the exact value of a column. CSV cannot represent an object, so the column's cell is used
+ * for it instead.
+ */
 function csvValue<Row>(column: Column<Row>, row: Row): Value {
   const value = column.value(row)
   const isObject = typeof value === 'object' && value !== null && !isList(value)
@@ -57,11 +61,14 @@ function formatField(value: Value, renderer: CellRenderer): string {
   return `"${escapeFormula(renderValue(value, renderer)).replaceAll('"', '""')}"`
 }
 
-/** A letter, a digit or a slash, with which no formula begins. */
+/** Returns whether the byte is a letter, a digit or a slash, none of which can start a formula. */
 const isSafeFirstByte = (byte = 0): boolean =>
   (byte >= 0x2f && byte <= 0x39) || (byte >= 0x41 && byte <= 0x5a) || (byte >= 0x61 && byte <= 0x7a)
 
-/** Text may have any characters. Other controls than these three could only do harm. */
+/**
+ * Matches control characters other than tab, line feed and carriage return. They could only do
+ * harm, so text that contains them is escaped.
+ */
 // biome-ignore lint/suspicious/noControlCharactersInRegex: control characters are what is sought.
 const controlPattern = /[\0-\x08\x0b\x0c\x0e-\x1f\x7f-\x9f]/
 

@@ -1,6 +1,6 @@
-// decode.ts: what a stored value says, for --decode: an object of Kubernetes, JSON, a text, or
-// bytes that are neither. Rows get the value itself; the format simple gets a text for a person.
-// Loaded only for that flag.
+// This module implements --decode, which interprets a stored value as a Kubernetes object, JSON,
+// text or binary data. The row formats get a structured value, and the simple format gets
+// human-readable text. The module is loaded lazily.
 
 import { decryptValue, type EncryptionKeys, isEncrypted } from '../../data/kubernetes/encryption.js'
 import { type Json, parseExactJson } from '../../data/kubernetes/json.js'
@@ -13,17 +13,22 @@ import { bufferView, isPrintable } from '../../protocol/etcd/quote.js'
 import type { Decode, Value } from './value.js'
 import { formatYaml } from './yaml.js'
 
-/** What values hold, for commands with --decode. */
+/** The functions that decode stored values for commands with --decode. */
 export interface ValueDecoder {
-  /** An object or a text; undefined: it says nothing but its bytes. */
+  /** Returns an object or a string, or undefined if the value has no decoded form. */
   readonly decode: Decode
-  /** The same as text in lines, the last one ended; `onUnread`: only its bytes are there. */
+  /**
+   * Renders the value as lines that each end with a newline. `onUnreadable` is called if the value
+   * is encrypted or damaged.
+   */
   readonly text: (value: Uint8Array, key: Uint8Array, onUnreadable?: () => void) => string
 }
 
-/** `keys`: of an API server, for values that it has encrypted. */
+/**
+ * Creates a decoder. `keys` are the Kubernetes API server's keys for values that it has encrypted.
+ */
 export function newValueDecoder(keys: EncryptionKeys): ValueDecoder {
-  /** A text says why the value cannot be read. */
+  /** Returns the plaintext of a value, or a string that explains why it cannot be decrypted. */
   const tryDecrypt = (value: Uint8Array, key: Uint8Array): Uint8Array | string => {
     if (keys.length === 0 || !isEncrypted(value)) return value
     try {
@@ -48,13 +53,16 @@ export function newValueDecoder(keys: EncryptionKeys): ValueDecoder {
   }
 }
 
-/** Undefined: it says nothing but its bytes. */
+/**
+ * Returns the object that a value contains, or a description of an encrypted or damaged value.
+ * Returns undefined for any other value.
+ */
 export const decodeValue = (bytes: Uint8Array): Value =>
   parseObject(bytes) ?? describeUnreadable(bytes)
 
 /**
- * The same in lines, the last one ended. Objects of Kubernetes look as kubectl prints them.
- * `onUnread` is told of a value that is encrypted or damaged.
+ * Renders a value as lines that each end with a newline. Kubernetes objects look as kubectl prints
+ * them. `onUnreadable` is called if the value is encrypted or damaged.
  */
 export function renderDecodedValue(bytes: Uint8Array, onUnreadable?: () => void): string {
   const object = parseObject(bytes)
@@ -73,8 +81,9 @@ export function renderDecodedValue(bytes: Uint8Array, onUnreadable?: () => void)
 }
 
 /**
- * The type of an object of Kubernetes, such as `policy/v1beta1 PodDisruptionBudget`. Undefined for
- * custom kinds, too, which are stored as JSON. `encrypted`: only its key tells.
+ * Returns the type of a Kubernetes object, such as `policy/v1beta1 PodDisruptionBudget`, or
+ * `encrypted` if it cannot be determined without decryption. Returns undefined for other values,
+ * including custom resources, which are stored as JSON.
  */
 export function kubernetesTypeOf(bytes: Uint8Array): string | undefined {
   if (isEncrypted(bytes)) return 'encrypted'
@@ -83,7 +92,7 @@ export function kubernetesTypeOf(bytes: Uint8Array): string | undefined {
   return `${apiVersion} ${kind}`
 }
 
-/** Who set which field takes half of most objects, so kubectl does not show it either. */
+/** Removes `managedFields`, which makes up half of most objects and which kubectl also hides. */
 function withoutManagedFields(object: Json): Json {
   if (!isObject(object) || !isObject(object.metadata)) return object
   const { managedFields: _, ...metadata } = object.metadata
@@ -100,7 +109,7 @@ function parseObject(bytes: Uint8Array): Json | undefined {
     if (error instanceof RangeError) return undefined
     throw error
   }
-  // A lone number or word is a text to most people, so only these count as JSON.
+  // Most users regard a lone number or word as text, so only objects and arrays count as JSON.
   const firstByte = bytes.find((byte) => byte > 0x20)
   const startsWithBracket = firstByte === 0x7b || firstByte === 0x5b
   return startsWithBracket ? parseExactJson(bufferView(bytes).toString()) : undefined
@@ -108,11 +117,11 @@ function parseObject(bytes: Uint8Array): Json | undefined {
 
 const encryptedPrefix = 'k8s:enc:'
 
-/** What is known of a value that cannot be shown. */
+/** Describes a value that is encrypted or damaged. Returns undefined for any other value. */
 function describeUnreadable(bytes: Uint8Array): string | undefined {
   const buffer = bufferView(bytes)
   if (isEncrypted(bytes)) {
-    // k8s:enc:PROVIDER:VERSION:KEY:
+    // The format is k8s:enc:PROVIDER:VERSION:KEY:
     const header = buffer.toString('latin1', encryptedPrefix.length, encryptedPrefix.length + 300)
     const [provider = '', version = '', key = ''] = header.split(':')
     return `encrypted by Kubernetes: provider ${provider} ${version}, key ${key}`
@@ -127,7 +136,7 @@ function describeUnreadable(bytes: Uint8Array): string | undefined {
   }
 }
 
-/** Printable but for line feeds and tabs. */
+/** Returns whether the bytes are printable, also allowing tabs and line breaks. */
 const isText = (bytes: Uint8Array): boolean =>
   isPrintable(
     bytes.some(isTabOrLineBreak) ? bytes.filter((byte) => !isTabOrLineBreak(byte)) : bytes,
@@ -135,7 +144,7 @@ const isText = (bytes: Uint8Array): boolean =>
 
 const isTabOrLineBreak = (byte: number): boolean => byte === 0x0a || byte === 0x09 || byte === 0x0d
 
-/** JSON on several lines. JSON.stringify cannot write a bigint. */
+/** Formats indented JSON. `JSON.stringify()` is not used because it cannot serialize a bigint. */
 function formatIndentedJson(value: Json, indent = ''): string {
   if (typeof value === 'bigint') return String(value)
   if (typeof value !== 'object' || value === null) return JSON.stringify(value)
@@ -154,7 +163,7 @@ function formatIndentedJson(value: Json, indent = ''): string {
 const hexDumpLineBytes = 16
 
 /**
- * As `hexdump -C` prints it:
+ * Formats bytes as `hexdump -C` does:
  *
  *     00000000  6b 65 79 00 ff ...  |key..|
  */
@@ -173,7 +182,10 @@ function hexDump(bytes: Uint8Array): string {
   return lines.join('')
 }
 
-/** Undefined: the value is no stored object of Kubernetes. */
+/**
+ * Returns a hint that suggests the `kubectl edit` command for a stored Kubernetes object, or
+ * undefined if the value is not one.
+ */
 export function kubectlEditHint({
   key,
   value,
@@ -190,7 +202,8 @@ export function kubectlEditHint({
   if (typeof kind !== 'string' || typeof name !== 'string') {
     return hasKubernetesPrefix ? 'use `kubectl edit`' : undefined
   }
-  // Custom resources are stored as JSON. Only the API server gives a uid, and a key with the name.
+  // Custom resources are stored as JSON. They are recognized by their uid and by a key that ends
+  // with their name, both of which only the API server assigns.
   if (!hasKubernetesPrefix && (typeof uid !== 'string' || !key.toString().endsWith(`/${name}`))) {
     return undefined
   }

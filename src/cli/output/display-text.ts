@@ -1,12 +1,12 @@
-// shown-text.ts: keys, values and other people's text in front of a person. Nothing in it can move
-// the cursor, break a line or change the order in which characters are read.
+// This module makes keys, values and other untrusted text safe to display. The result cannot move
+// the cursor, break a line unexpectedly or change the direction of the text.
 
 import { bufferView, isPrintable, quoteGoString } from '../../protocol/etcd/quote.js'
 import type { CellRenderer } from './column.js'
 
 /**
- * A key or value as it is when it is printable text, else quoted as Go quotes it. A text that
- * could be mistaken for a quoted one, or that the trimming of cells would change, is quoted too.
+ * Returns a key or value unchanged if it is printable text, and otherwise quoted as in Go. Text
+ * that starts with a quote, or that would be changed by trimming a cell, is also quoted.
  */
 export function displayText(bytes: Uint8Array): string {
   if (!isPrintable(bytes)) return quoteGoString(bytes)
@@ -14,41 +14,42 @@ export function displayText(bytes: Uint8Array): string {
   return text === text.trim() && !text.startsWith('"') ? text : quoteGoString(bytes)
 }
 
-/** How tables show the parts of a cell. */
+/** Returns the `CellRenderer` for tables. */
 export const newTableCellRenderer = ({ hex }: { hex: boolean }): CellRenderer => ({
   bytes: hex ? hexText : displayText,
   text: escapeControls,
 })
 
-/** Each byte as `\xHH`, as --hex has it. */
+/** Formats each byte as `\xHH`, as --hex requires. */
 export const hexText = (bytes: Uint8Array): string =>
   bufferView(bytes).toString('hex').replace(/../g, '\\x$&')
 
-// Controls but for the line feed; marks that turn the direction of text; separators of lines.
+// Matches control characters other than line feed, bidirectional formatting characters, and line
+// and paragraph separators.
 const controlPattern =
   // biome-ignore lint/suspicious/noControlCharactersInRegex: control characters are what is sought.
   /[\0-\x09\x0b-\x1f\x7f-\x9f\u061c\u200e\u200f\u2028-\u202e\u2066-\u2069]/
 
 export const hasControls = (text: string): boolean => controlPattern.test(text)
 
-/** A text of several lines in which every other control character is an escape: `\x1b`. */
+/** Replaces every control character other than line feed with an escape sequence such as `\x1b`. */
 export const escapeControls = (text: string): string =>
   text.replace(new RegExp(controlPattern, 'g'), (character) =>
     quoteGoString(character).slice(1, -1),
   )
 
-/** The beginning of a value on one line. Only so much of it is looked at. */
+/** Returns the start of a value on one line. Only the first `maxBytes` bytes are examined. */
 export function previewText(value: Uint8Array, maxBytes: number): string {
   let end = maxBytes
-  // Not in the middle of a character.
+  // Do not cut in the middle of a UTF-8 character.
   while (end > maxBytes - 4 && ((value[end] ?? 0) & 0xc0) === 0x80) end--
   return value.length > end ? `${displayText(value.subarray(0, end))}…` : displayText(value)
 }
 
-/** More than any terminal shows of a cell. */
+/** The limit on the length of a cell, which is more than any terminal shows. */
 const maxCellLength = 10_000
 
-/** The beginning of a text that is too long for a cell, and how long it is. */
+/** Truncates text that is too long for a cell, and appends its full length. */
 export function truncateCell(text: string, length = text.length): string {
   if (length <= maxCellLength) return text
   const start = text.slice(0, maxCellLength).replace(/[\ud800-\udbff]$/, '')

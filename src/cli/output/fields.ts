@@ -1,8 +1,9 @@
-// fields.ts: a line for each field of an answer, `"Name" : value`.
+// This module implements etcdctl's fields format, which prints one line of `"Name" : value` for
+// each field of a response.
 //
-// Texts are quoted as Go quotes them, so that any bytes fit on a line. Some names repeat and some
-// values stay bare (durations, errors, names of enums); scripts know them that way. With --hex
-// ids are hexadecimal: those in the header and of members without padding, leases in full width.
+// Strings are quoted as in Go, so that any bytes fit on one line. Some names repeat and some values
+// (durations, errors and enum names) are unquoted, because scripts depend on that. With --hex, IDs
+// are hexadecimal: cluster and member IDs without padding, and lease IDs padded to 16 digits.
 import { formatGoDuration } from '../../protocol/etcd/duration.js'
 import { KeyValue } from '../../protocol/etcd/gen/kv.js'
 import type {
@@ -43,7 +44,8 @@ export function newFields({ hex }: { hex: boolean }): Format {
     : { member: (id) => id, lease: (id) => id }
   const print: Format['print'] = (result) => {
     if (result.kind === 'userDetail') return formatUserDetail(result, print)
-    // The kind picked the entry, so the entry fits the result; the compiler cannot follow that.
+    // The entry was selected by `result.kind`, so it accepts this result, but the compiler cannot
+    // infer that.
     const formatResult = formatters[result.kind] as
       | ((result: Result, ids: IdFormatters) => string)
       | undefined
@@ -58,7 +60,9 @@ interface IdFormatters {
   lease(id: string): string
 }
 
-/** undefined: there is no such form of the result. */
+/**
+ * The formatter for each kind of result. This format does not support the kinds that are missing.
+ */
 const formatters: { [K in ResultKind]?: (result: ResultOf<K>, ids: IdFormatters) => string } = {
   put: ({ response }, ids) => formatPut(response, ids),
   get: ({ response }, ids) => formatRange(response, ids),
@@ -137,7 +141,7 @@ const formatters: { [K in ResultKind]?: (result: ResultOf<K>, ids: IdFormatters)
     formatEach(
       response.perm,
       ({ permType, key, range_end: rangeEnd }) =>
-        // The second space is etcdctl's.
+        // etcdctl prints two spaces here.
         unquotedField('PermType', ` ${permissionName(permType)}`) +
         quotedField('Key', key) +
         quotedField('RangeEnd', rangeEnd),
@@ -253,12 +257,15 @@ const formatEndpointStatus = ({ rows }: ResultOf<'endpointStatus'>, ids: IdForma
       `${unquotedField('DowngradeEnabled', status.downgradeInfo?.enabled ?? false)}\n`,
   )
 
-/** Large enough that the cost of a write vanishes, small enough to stay in the cache. */
+/**
+ * The chunk size is large enough to make the overhead of a write negligible, and small enough to
+ * fit in the CPU cache.
+ */
 const chunkBytes = 256 * 1024
 
 /**
- * A pair is decoded, its lines are made, and it is forgotten: of many pairs never more than a piece
- * of text stands in memory beside the message. All at once, 300,000 took 2.7 GB.
+ * Returns a printer that decodes and formats one key-value at a time, so that at most one chunk of
+ * text is in memory besides the message. Formatting 300,000 key-values at once used 2.7 GB.
  */
 function newRangePrinter(ids: IdFormatters): RangePrinter {
   const out = new OutputBuffer({ hex: false })

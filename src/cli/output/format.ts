@@ -1,8 +1,8 @@
-// format.ts: the choice of a format by its name.
+// This module loads an output format by its --write-out name.
 //
-// formatFor is async because a format is only loaded when it is asked for; print itself is
-// synchronous in every format. A format is chosen before the request and may refuse a result after
-// it: etcdctl stores the key of `put k v -w table` and then fails, and scripts may count on that.
+// `loadFormat()` is async because formats are loaded lazily; `print()` is synchronous in every
+// format. A format is selected before the request is sent, but may reject the result afterward.
+// etcdctl also stores the key of `put k v -w table` and then fails, and scripts may rely on that.
 import {
   type Format,
   type FormatSettings,
@@ -11,7 +11,7 @@ import {
   UnsupportedFormatError,
 } from './result.js'
 
-/** Finds the format by its exact name. Throws UnsupportedFormatError for any other. */
+/** Loads the format with exactly this name. Throws `UnsupportedFormatError` if there is none. */
 export async function loadFormat(name: string, settings: FormatSettings): Promise<Format> {
   if (settings.columns?.length && !hasColumns(name))
     throw UnsupportedFormatError.columnsUnsupported(name)

@@ -1,15 +1,17 @@
-// json-rows.ts: rows as JSON objects: one a line (jsonl), or all in one list (json).
+// This module writes rows as JSON objects, either one per line (jsonl) or all in one array (json).
 
 import type { Column } from './column.js'
 import type { OutputBuffer } from './output-buffer.js'
 import type { RowFormat } from './result.js'
 import { encodeField, formatJson, needsNoEscaping } from './value.js'
 
+/** Returns the row format that writes one JSON object per line. */
 export const newJsonLines = (): RowFormat => (columns) => ({
   row: (out, row) => writeObject(out, columns, row).ascii('\n'),
   end: () => undefined,
 })
 
+/** Returns the row format that writes one JSON array of objects. */
 export const newJsonList = (): RowFormat => (columns) => {
   let separator = '['
   return {
@@ -33,7 +35,8 @@ function writeObject<Row>(
     out.ascii(separator)
     separator = ',"'
     if (value instanceof Uint8Array && needsNoEscaping(value)) {
-      // Most keys and values are plain. To make strings of them would take twice the time.
+      // Most keys and values need no escaping and are copied directly. Converting them to strings
+      // would take twice as long.
       out.ascii(column.name).ascii('":"').bytes(value).ascii('"')
     } else {
       const [name, encoded] = encodeField(column.name, value)

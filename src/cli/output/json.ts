@@ -1,9 +1,10 @@
-// json.ts: one line of JSON per answer, as Go's encoder writes etcd's message structs.
+// This module implements etcdctl's json format: one line per response, as Go's encoder writes
+// etcd's structs.
 //
-// The names and their order are those of the messages. Mostly a field that is zero, false or empty
-// is left out and enums are numbers; watch, lease and endpoint answers are other structs, whose
-// fields never vanish. Integers of 64 bits are bare digits, taken over as text. --hex turns the ids
-// of the member commands into hexadecimal strings and changes nothing else.
+// Field names and their order are those of the protobuf messages. In general, zero, false and empty
+// fields are omitted, and enums are numbers. Watch, lease and endpoint responses use other Go
+// structs, whose fields are always present. 64-bit integers are unquoted, and are copied from their
+// decimal strings. --hex only turns the IDs of the member commands into hexadecimal strings.
 import { formatGoDuration } from '../../protocol/etcd/duration.js'
 import { encodeJsonString } from '../../protocol/etcd/exact-json.js'
 import type { Member, RangeResponse, ResponseHeader } from '../../protocol/etcd/gen/rpc.js'
@@ -30,14 +31,15 @@ export function newJson({ hex }: { hex: boolean }): Format {
 function formatResult(
   result: Exclude<Result, ResultOf<'userDetail' | 'leaseKeepAliveEnd'>>,
 ): string {
-  // The kind picked the entry, so the entry fits the result; the compiler cannot follow that.
+  // The entry was selected by `result.kind`, so it accepts this result, but the compiler cannot
+  // infer that.
   const formatStruct = structFormatters[result.kind as StructKind] as
     | ((result: Result) => string)
     | undefined
   return formatStruct?.(result) ?? formatMessage((result as ResultOf<MessageKind>).response)
 }
 
-/** Kinds whose answer is printed as the message that it is. */
+/** The kinds of result whose protobuf response is printed directly. */
 type MessageKind = Exclude<ResultKind, StructKind | 'userDetail' | 'leaseKeepAliveEnd'>
 
 type StructKind =
@@ -136,27 +138,30 @@ const formatEndpointResponses = (
 
 const jsonObject = (...fields: readonly string[]): string => `{${fields.join(',')}}`
 
-/** Fields that are always there. A string is a text of JSON. */
+/** Formats fields that are present even if they are zero. A string value must already be JSON. */
 const requiredFields = (fields: Readonly<Record<string, string | number | boolean>>): string[] =>
   Object.entries(fields).map(([name, value]) => `"${name}":${value}`)
 
 const arrayOrNull = (items: readonly string[]): string =>
   items.length === 0 ? 'null' : `[${items}]`
 
-/** Bytes are standard base64 with padding. */
+/** Encodes bytes as standard base64 with padding. */
 const jsonBytes = (bytes: Buffer): string => `"${bytes.toString('base64')}"`
 
-/** A message in the order of its fields, which is the order in which the codecs make them. */
+/**
+ * Formats a message with its fields in declaration order, which is the order in which the codecs
+ * create them.
+ */
 const formatMessage = (message: object = {}): string => jsonObject(...nonZeroFields(message))
 
 const nonZeroFields = (message: object = {}): string[] =>
   Object.entries(message).flatMap(([name, value]) => {
-    // That of a key is a number.
+    // `version` is text, except in a key-value, where it is a number.
     const isText = textFields.has(name) && !(name === 'version' && 'mod_revision' in message)
     return isZero(value, isText) ? [] : `"${name}":${formatValue(name, value, isText)}`
   })
 
-/** Fields that hold text. In the others a string is a number of 64 bits. */
+/** The fields that hold text. In all other fields, a string is a 64-bit integer. */
 const textFields: ReadonlySet<string> = new Set([
   'name',
   'peerURLs',
@@ -178,13 +183,16 @@ function formatValue(name: string, value: unknown, isText: boolean): string {
   if (Array.isArray(value)) return `[${value.map((item) => formatValue(name, item, isText))}]`
   if (Buffer.isBuffer(value)) return jsonBytes(value)
   if (typeof value === 'object' && value !== null) {
-    // What Go's encoder makes of a choice between messages.
+    // Go's encoder wraps a oneof field in an object.
     return name === 'responses' ? `{"Response":${formatMessage(value)}}` : formatMessage(value)
   }
   return isText ? encodeJsonString(String(value)) : String(value)
 }
 
-/** With a mark or text in the place of the pairs. */
+/**
+ * Formats a RangeResponse with `kvsJson`, which may be a placeholder, as the contents of the `kvs`
+ * array.
+ */
 function formatRangeEnvelope(
   { header, more, count }: RangeResponse,
   kvsJson: string | undefined,

@@ -1,4 +1,4 @@
-// pair-columns.ts: the columns of stored keys and of their changes.
+// This module defines the columns and rows for key-values and for watch events.
 import { KeyValue } from '../../protocol/etcd/gen/kv.js'
 import type { WatchResponse } from '../../protocol/etcd/gen/rpc.js'
 import { type Change, KeyValueView } from '../../protocol/etcd/key-value-view.js'
@@ -10,20 +10,24 @@ import { eventName, progressRevision } from './response-text.js'
 import type { RangePrinter, RowWriter } from './result.js'
 import { type Decode, parseInteger, type Value } from './value.js'
 
+/** The options that determine how stored values are printed. */
 export interface KeyValueSettings {
   decode?: Decode | undefined
-  /** Values were not asked for, which is not the same as empty ones. */
+  /** Whether values were not requested. They are then omitted instead of being shown as empty. */
   keysOnly?: boolean | undefined
 }
 
-/** What api/pair.ts reads in place from an undecoded answer, or pairOf() makes of a decoded one. */
+/**
+ * A key-value as a row. It is either read in place from an encoded response, or converted from a
+ * decoded one by `toKeyValueRow()`.
+ */
 export interface KeyValueRow {
   readonly key: Uint8Array
   readonly value: Uint8Array
   readonly createRevision: number | bigint
   readonly modRevision: number | bigint
   readonly version: number | bigint
-  /** 0n: none. */
+  /** The lease ID, or 0n if the key has no lease. */
   readonly lease: bigint
 }
 
@@ -55,7 +59,9 @@ function displayValue({ key, value }: KeyValueRow, { decode, keysOnly }: KeyValu
   return decode?.(value, key) ?? value
 }
 
-/** A pair inside of something else. */
+/**
+ * Converts a key-value to an object with the same fields as its row, for nesting in another value.
+ */
 export function keyValueObject(
   kv: KeyValue,
   settings: KeyValueSettings,
@@ -64,8 +70,12 @@ export function keyValueObject(
   return Object.fromEntries(keyValueColumns(settings).map(({ name, value }) => [name, value(row)]))
 }
 
+/** A watch event or progress notification as a row. */
 export interface EventRow {
-  /** PUT, DELETE, or PROGRESS: all changes up to this revision were told. */
+  /**
+   * PUT, DELETE or PROGRESS. PROGRESS means that all events up to this revision have been
+   * delivered.
+   */
   event: string
   kv: KeyValueRow | undefined
   previous: KeyValue | undefined
@@ -73,8 +83,8 @@ export interface EventRow {
 }
 
 /**
- * `withPrevious` is false where nobody asked for what was there before, `withTime` true where
- * somebody may know when it was.
+ * Returns the columns for events. `withPrevious` is false if previous values were not requested.
+ * `withTime` is true if the time of an event may be known.
  */
 export function eventColumns({
   withPrevious = true,
@@ -97,7 +107,10 @@ export function eventColumns({
   return withPrevious ? [...columns, previousColumn(settings)] : columns
 }
 
-/** The one is known to a second, as a rule; after an absence of the backup to a span of time. */
+/**
+ * The interval in which an event occurred. It is normally about a second long, and longer if the
+ * backup was not running at the time.
+ */
 const timeColumns: readonly Column<EventRow>[] = [
   { name: 'notBefore', isLeftAligned: true, value: ({ time }) => time && formatIsoTime(time.from) },
   { name: 'time', isLeftAligned: true, value: ({ time }) => time && formatIsoTime(time.to) },
@@ -119,6 +132,10 @@ function eventHasField(event: string, name: string): boolean {
   return event !== 'DELETE' || name !== 'value'
 }
 
+/**
+ * Returns one row for each event of a watch response, or a PROGRESS row for a progress
+ * notification.
+ */
 export function eventRows(response: WatchResponse): readonly EventRow[] {
   const revision = progressRevision(response)
   if (revision !== undefined) {
@@ -130,10 +147,16 @@ export function eventRows(response: WatchResponse): readonly EventRow[] {
   })
 }
 
-/** Large enough that the cost of a write vanishes, small enough to stay in the cache. */
+/**
+ * The chunk size is large enough to make the overhead of a write negligible, and small enough to
+ * fit in the CPU cache.
+ */
 const chunkBytes = 64 * 1024
 
-/** Of undecoded answers, read in place one after the other. The writer stays open for others. */
+/**
+ * Returns a printer that writes the key-values of encoded RangeResponses as rows, reading them in
+ * place. It does not end `writer`, so that more rows can follow.
+ */
 export function newRowRangePrinter(writer: RowWriter<unknown>): RangePrinter {
   const out = new OutputBuffer({ hex: false })
   return {

@@ -1,5 +1,5 @@
-// manifest.ts: stored objects of Kubernetes as documents for `kubectl apply`, and what has to be
-// known of each to put them in order.
+// This module converts stored Kubernetes objects to manifests for `kubectl apply`, and extracts the
+// metadata that is needed to order them.
 
 import { decryptValue, type EncryptionKeys, isEncrypted } from '../../data/kubernetes/encryption.js'
 import { parseExactJson } from '../../data/kubernetes/json.js'
@@ -17,25 +17,29 @@ import { formatYaml } from './yaml.js'
 export { parseEncryptionKeys } from '../../data/kubernetes/encryption.js'
 export type { EncryptionKeys }
 
+/** A Kubernetes object that was read from etcd. */
 export interface StoredObject {
   readonly kind: string
   readonly name: string
-  /** Empty: it is in none. */
+  /** The namespace, or an empty string for a cluster-scoped object. */
   readonly namespace: string
   readonly uid: string
-  /** The uid of what made it. */
+  /** The uid of the object that controls this one, if any. */
   readonly controllerUid: string | undefined
-  /** A controller writes it, whatever is applied. */
+  /** Whether a controller generates this object, regardless of what is applied. */
   readonly isGenerated: boolean
-  /** In the order in which kinds can be applied. */
+  /** The rank of the object's kind in the order in which kinds can be applied. */
   readonly applyOrder: number
-  /** Something of it is missing in the manifest, because this version does not know it. */
+  /** Whether the manifest lacks fields that this version of tsctl does not know. */
   readonly isIncomplete: boolean
-  /** A document of YAML. */
+  /** Returns the manifest as a YAML document. */
   readonly manifest: () => string
 }
 
-/** `key`: where it is stored. @throws RangeError saying why it cannot be read */
+/**
+ * Parses the Kubernetes object that is stored under `key`, decrypting it with `keys` if necessary.
+ * Throws a RangeError that explains why if it cannot be read.
+ */
 export function parseStoredObject(
   storedValue: Uint8Array,
   { key, keys }: { key: Buffer; keys: EncryptionKeys },

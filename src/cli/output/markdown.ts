@@ -1,8 +1,12 @@
-// markdown.ts: rows as a table of GitHub's Markdown, for the summary of a CI job or an issue.
+// This module implements the markdown format: a GitHub Markdown table, for a CI job summary or an
+// issue.
 //
-//     | ENDPOINT         | DB SIZE |      what is not a plain word or number stands in a code span:
-//     | --- | ---: |                      nothing in there is a link, a mention, markup or HTML,
-//     | `127.0.0.1:2379` | 20 kB |        and only a bar needs an escape
+//     | ENDPOINT | DB SIZE |
+//     | --- | ---: |
+//     | `127.0.0.1:2379` | 20 kB |
+//
+// Anything other than a plain word or number is put in a code span. It then cannot become a link, a
+// mention, markup or HTML, and only the vertical bar needs escaping.
 import { isUtf8 } from 'node:buffer'
 import { bufferView, quoteGoString } from '../../protocol/etcd/quote.js'
 import { type CellRenderer, type Column, cellText, columnTitle } from './column.js'
@@ -17,7 +21,9 @@ export const newMarkdown = ({ hex }: FormatSettings): RowFormat => {
   }
   return <Row>(columns: readonly Column<Row>[]): RowWriter<Row> => {
     let hasWrittenHeader = false
-    /** Numbers stand right, as far as the first row tells them. */
+    /**
+     * Writes the header once. A column is right-aligned if its value in the first row is a number.
+     */
     const writeHeader = (out: OutputBuffer, rows: readonly Row[]): void => {
       if (hasWrittenHeader) return
       hasWrittenHeader = true
@@ -36,16 +42,21 @@ export const newMarkdown = ({ hex }: FormatSettings): RowFormat => {
   }
 }
 
-/** A line feed that is left comes from a list with an item a line. */
+/** Formats a table row. Any line feed that remains in a cell separates the items of a list. */
 const formatRow = (cells: readonly string[]): string =>
   `| ${cells.join(' | ').replaceAll('\n', lineBreak)} |\n`
 
 const lineBreak = '<br>'
 
-/** A word, a number, a version, a size, a time: `started`, `12`, `3.6.1`, `20 kB`, `1.5ms`. */
+/**
+ * Matches a word, number, version, size or duration: `started`, `12`, `3.6.1`, `20 kB`, `1.5ms`.
+ */
 const plainWordPattern = /^(?:[A-Za-z]+|-?\d+(?:\.\d+)*(?:%| [kMGTPE]?B|[nµm]?s)?)$/
 
-/** Text may have several lines; anything else is quoted on one. */
+/**
+ * Returns valid text unchanged, even if it has several lines. Any other bytes are quoted on one
+ * line.
+ */
 function textOrQuoted(bytes: Uint8Array): string {
   const text = bufferView(bytes).toString()
   return isUtf8(bytes) && !hasControls(text) ? text : quoteGoString(bytes)
@@ -55,8 +66,8 @@ const formatCode = (text: string): string =>
   truncateCell(text).split('\n').map(codeLine).join(lineBreak)
 
 /**
- * A bar behind a backslash stands between two spans: whether `\\|` is an escaped bar or an escaped
- * backslash and the end of the cell depends on the program.
+ * Formats one line as code. A bar after a backslash is placed between two spans, because renderers
+ * disagree on whether `\\|` is an escaped bar or an escaped backslash that ends the cell.
  */
 const codeLine = (text: string): string =>
   text
@@ -68,7 +79,8 @@ function codeSpan(text: string): string {
   if (text === '') return ''
   const backtickRuns = text.match(/`+/g) ?? []
   const fence = '`'.repeat(Math.max(0, ...backtickRuns.map((run) => run.length)) + 1)
-  // A space next to both fences is dropped, and one is needed between two backticks.
+  // Markdown strips one space if both ends have one, and needs a space between the fence and a
+  // backtick.
   const padding = /^`|`$|^ .*[^ ].* $/.test(text) ? ' ' : ''
   return `${fence}${padding}${text.replaceAll('|', '\\|')}${padding}${fence}`
 }

@@ -1,11 +1,11 @@
-// member-columns.ts: the columns of members, as etcdctl has them.
+// This module defines the columns of `member list`, which match those of etcdctl.
 import type { Member } from '../../protocol/etcd/gen/rpc.js'
 import type { Column } from './column.js'
 import { hexId } from './numbers.js'
 
 export const memberColumns: readonly Column<Member>[] = [
   { name: 'id', value: ({ ID }) => hexId(ID) },
-  // A member writes its name down when it starts for the first time.
+  // A member publishes its name when it starts for the first time.
   { name: 'status', value: ({ name }) => (name === '' ? 'unstarted' : 'started') },
   { name: 'name', value: ({ name }) => name },
   urlsColumn('peerUrls', 'PEER ADDRS', ({ peerURLs }) => peerURLs),

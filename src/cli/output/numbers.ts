@@ -1,8 +1,8 @@
-// numbers.ts: ids and sizes, as etcdctl writes them.
+// This module formats IDs and sizes as etcdctl does.
 //
-// Ids are hexadecimal, in three widths. They come as decimal strings. Member and cluster ids are
-// unsigned, lease ids signed: a negative one shows its sign, which counts as one of the sixteen
-// places.
+// IDs arrive as decimal strings and are printed in hexadecimal, with three kinds of padding. Member
+// and cluster IDs are unsigned. Lease IDs are signed, and a minus sign counts as one of the sixteen
+// characters.
 //
 //     hexId          member lists, lock keys            1f
 //     zeroPaddedId   lease commands       000000000000001f
@@ -20,9 +20,9 @@ export const spacePaddedId = (id: string): string => hexId(id).padStart(16, ' ')
 const units = ['B', 'kB', 'MB', 'GB', 'TB', 'PB', 'EB']
 
 /**
- * SI units, base 1000. One decimal below ten, none from ten on, and there a half goes to the even
- * neighbour: 20480, the size of an empty database, is 20.5 and prints as `20 kB`. The value does
- * not carry into the next unit (999999 is `1000 kB`).
+ * Formats a size in SI units (base 1000). Values below ten have one decimal. Larger values have
+ * none and are rounded half to even: 20480, the size of an empty database, becomes 20.5 and prints
+ * as `20 kB`. Rounding does not carry into the next unit, so 999999 prints as `1000 kB`.
  */
 export function humanSize(bytes: number | string): string {
   const size = Number(bytes)
@@ -40,7 +40,10 @@ function roundHalfToEven(value: number): string {
   return String(floor % 2 === 0 ? floor : floor + 1)
 }
 
-/** The share of the file that is not in use, from decimal 64-bit sizes. */
+/**
+ * Returns the percentage of the database file that is not in use. The sizes are 64-bit decimal
+ * strings.
+ */
 export function notInUsePercent(inUse: string, size: string): string {
   const totalBytes = BigInt(size)
   return totalBytes === 0n ? '0%' : `${100n - (BigInt(inUse) * 100n) / totalBytes}%`

@@ -1,7 +1,7 @@
-// byte-text.ts: one growing buffer in which an answer is put together.
+// `OutputBuffer` is a growable byte buffer in which a command's output is assembled.
 //
-// Keys and values are bytes that need not be text, so an answer is never built as a string. The
-// buffer doubles when it is full; an answer of n bytes costs at most 2n of copying.
+// Keys and values are arbitrary bytes, so output is never built as a string. The buffer doubles
+// when it is full, so n bytes of output cost at most 2n bytes of copying.
 import { displayText } from './display-text.js'
 
 const initialBytes = 512
@@ -10,12 +10,13 @@ const maxLoopCopyBytes = 128
 
 export interface OutputBufferOptions {
   hex: boolean
-  /** The reader is a person: a key or value that is not printable is quoted. */
+  /** Whether a key or value that is not printable is quoted, for display to an interactive user. */
   quotesUnprintable?: boolean | undefined
-  /** --decode: what a value says, in lines, the last one ended. */
+  /** For --decode: renders a stored value as one or more lines, each ending with a newline. */
   decodedText?: ValueRenderer | undefined
 }
 
+/** Renders a stored value for --decode as one or more lines, each ending with a newline. */
 export type ValueRenderer = (value: Uint8Array, key: Uint8Array) => string
 
 export class OutputBuffer {
@@ -32,13 +33,16 @@ export class OutputBuffer {
   }
 
   text(text: string): this {
-    // No UTF-16 unit becomes more than three bytes of UTF-8.
+    // A UTF-16 code unit never takes more than three bytes in UTF-8.
     this.#reserve(text.length * 3)
     this.sizeBytes += this.#buffer.write(text, this.sizeBytes)
     return this
   }
 
-  /** Text of ASCII characters only. A loop beats a call of write() for the few that a name has. */
+  /**
+   * Appends text that must be ASCII. For short text such as a name, a loop is faster than
+   * `write()`.
+   */
   ascii(text: string): this {
     this.#reserve(text.length)
     for (let i = 0; i < text.length; i++) this.#buffer[this.sizeBytes++] = text.charCodeAt(i)
@@ -52,7 +56,7 @@ export class OutputBuffer {
     return this
   }
 
-  /** A key or value on a line of its own. */
+  /** Appends a key or value, followed by a newline. */
   line(bytes: Uint8Array): this {
     this.keyOrValue(bytes)
     this.#reserve(1)
@@ -60,7 +64,10 @@ export class OutputBuffer {
     return this
   }
 
-  /** The same for a part of `bytes`. Most keys are short: a loop beats the call of a copy. */
+  /**
+   * Like `line()`, for a range of `bytes`. Most keys are so short that a loop is faster than a
+   * native copy.
+   */
   lineFromRange(bytes: Uint8Array, from: number, to: number): this {
     if (this.#isHex || this.#quotesUnprintable || to - from > maxLoopCopyBytes) {
       return this.line(bytes.subarray(from, to))
@@ -74,13 +81,13 @@ export class OutputBuffer {
     return this
   }
 
-  /** A stored value on a line of its own or, decoded, on several. */
+  /** Appends a stored value and a newline. With --decode, it may take several lines. */
   valueLine({ key, value }: { key: Uint8Array; value: Uint8Array }): this {
     const text = this.#decodedText?.(value, key)
     return text === undefined ? this.line(value) : this.text(text)
   }
 
-  /** A key or value: in the hex form each byte is a backslash, x and two digits. */
+  /** Appends a key or value. With --hex, each byte is written as `\xHH`. */
   keyOrValue(bytes: Uint8Array): this {
     if (!this.#isHex)
       return this.#quotesUnprintable ? this.text(displayText(bytes)) : this.bytes(bytes)
@@ -89,12 +96,15 @@ export class OutputBuffer {
     return this
   }
 
-  /** What was written. The view stays valid; nothing may be added after it. */
+  /** Returns the contents. The view stays valid, but nothing may be appended afterward. */
   finish(): Buffer {
     return this.#buffer.subarray(0, this.sizeBytes)
   }
 
-  /** What was written, valid until more is added, which begins anew in the same memory. */
+  /**
+   * Returns the contents and empties the buffer. The view is valid only until the next append,
+   * which reuses the memory.
+   */
   take(): Buffer {
     const contents = this.finish()
     this.sizeBytes = 0
@@ -112,7 +122,10 @@ export class OutputBuffer {
 
 const hexDigits = Buffer.from('0123456789abcdef', 'latin1')
 
-/** Writes `\xHH` for each byte of the span to target at `at`; returns where it ended. */
+/**
+ * Writes `\xHH` for each byte of `span` to `target` at `offset`. Returns the offset after the last
+ * byte written.
+ */
 export function writeHex(
   bytes: Uint8Array,
   span: { from: number; to: number },

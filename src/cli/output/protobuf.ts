@@ -1,8 +1,9 @@
-// protobuf.ts: the answer as the encoded message, and nothing else: no length, no line feed.
+// This module implements etcdctl's protobuf format: the encoded response message, without a length
+// prefix or a newline.
 //
-// Two peculiarities are etcdctl's, kept because the bytes are an interface. Lease answers are
-// reduced to their header, standing alone at the top level (revoke fails instead). Watch answers
-// are rebuilt from some of their fields, and follow each other without a boundary.
+// Two quirks of etcdctl are preserved, because the bytes are an interface. Lease responses are
+// reduced to their header, encoded as a top-level message, and `lease revoke` fails. Watch
+// responses keep only some of their fields, and follow each other without a delimiter.
 import * as rpc from '../../protocol/etcd/gen/rpc.js'
 import { formatUserDetail, progressLine } from './response-text.js'
 import {
@@ -16,7 +17,8 @@ import {
 export function newProtobuf(): Format {
   const print: Format['print'] = (result) => {
     if (result.kind === 'userDetail') return formatUserDetail(result, print)
-    // The kind picked the entry, so the entry fits the result; the compiler cannot follow that.
+    // The entry was selected by `result.kind`, so it accepts this result, but the compiler cannot
+    // infer that.
     const encodeResult = encoders[result.kind] as ((result: Result) => Buffer) | undefined
     if (encodeResult === undefined) throw UnsupportedFormatError.unsupportedResult('protobuf')
     return { stdout: encodeResult(result) }
@@ -24,7 +26,7 @@ export function newProtobuf(): Format {
   return { print, range: () => ({ add: (message) => [message], end: () => [] }) }
 }
 
-/** undefined: there is no such form of the result. */
+/** The encoder for each kind of result. This format does not support the kinds that are missing. */
 const encoders: { [K in ResultKind]?: (result: ResultOf<K>) => Buffer } = {
   put: responseEncoder(rpc.PutResponse),
   get: responseEncoder(rpc.RangeResponse),

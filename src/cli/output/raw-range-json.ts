@@ -1,8 +1,9 @@
-// raw-range-json.ts: the JSON of a RangeResponse, made straight from its bytes.
+// This module writes the JSON for a RangeResponse directly from its encoded bytes, because decoding
+// many key-values into objects would dominate the time and memory of `get`.
 //
-// The same walk as raw-range.ts, for the same reason. The few fields beside the pairs are cut out,
-// decoded and put through the ordinary printer, with a mark where the pairs belong; the pairs are
-// written between, byte by byte into pieces, with nothing to collect.
+// The few fields other than `kvs` are decoded and formatted by the ordinary JSON printer, with a
+// placeholder for the key-values. The key-values are written in its place, byte by byte into a
+// reusable chunk, which creates no garbage.
 
 import type { RangeResponse } from '../../protocol/etcd/gen/rpc.js'
 import {
@@ -16,15 +17,25 @@ import type { RangePrinter } from './result.js'
 
 const chunkBytes = 256 * 1024
 
-/** More than the names, quotes and commas of a pair and its four numbers of at most 20 digits. */
+/**
+ * An upper bound for the names, quotes and commas of one key-value and its four numbers of at most
+ * 20 digits.
+ */
 const maxKvOverheadBytes = 200
 
-/** Stands for the pairs in the frame. JSON escapes NUL everywhere, so it is found nowhere else. */
+/**
+ * The placeholder for the key-values in the envelope. JSON always escapes NUL, so it cannot occur
+ * anywhere else.
+ */
 const placeholder = '\0'
 
-/** Makes the line from the answer without its pairs and the text inside the list, if any. */
+/**
+ * Formats the output line from the response without its key-values, and from the contents of the
+ * `kvs` array, if any.
+ */
 export type EnvelopeFormatter = (rest: RangeResponse, kvsJson: string | undefined) => string
 
+/** The `RangePrinter` of the json format. */
 export class JsonRangePrinter implements RangePrinter {
   readonly #formatEnvelope: EnvelopeFormatter
   readonly #writer = new KeyValueJsonWriter()
@@ -46,7 +57,7 @@ export class JsonRangePrinter implements RangePrinter {
     for (let offset = 0; offset < message.length; offset = field.to) {
       locateField(message, offset, message.length, field)
       if (field.tag !== rangeTag.kvs) continue
-      // Base64 of the content takes less than twice its size.
+      // Base64 takes less than twice the size of its input.
       const requiredBytes = (field.to - field.from) * 2 + maxKvOverheadBytes
       if (!writer.hasCapacity(requiredBytes)) {
         yield writer.take()
@@ -67,7 +78,7 @@ export class JsonRangePrinter implements RangePrinter {
     yield Buffer.from(text)
   }
 
-  /** The text before the pairs and after them. */
+  /** Returns the text before and the text after the key-values. */
   #splitEnvelope(): [string, string] {
     const [before = '', after = ''] = this.#formatEnvelope(this.#summary, placeholder).split(
       placeholder,
@@ -82,7 +93,7 @@ const openBrace = Buffer.from('{')
 const closeBrace = Buffer.from('}')
 const quote = Buffer.from('"')
 
-/** The parts of a pair in the order of JSON, which is also that of the fields on the wire. */
+/** The fields of a key-value in JSON order, which is also their order on the wire. */
 const kvFields = [
   { tag: keyValueTag.key, name: Buffer.from('"key":"'), isBytes: true },
   { tag: keyValueTag.createRevision, name: Buffer.from('"create_revision":'), isBytes: false },
@@ -92,14 +103,17 @@ const kvFields = [
   { tag: keyValueTag.lease, name: Buffer.from('"lease":'), isBytes: false },
 ] as const
 
-/** From so many bytes on a call into native code pays for itself. */
+/** From this size on, native base64 encoding is faster than the loop. */
 const minNativeBase64Bytes = 128
 
 class KeyValueJsonWriter {
   message: Buffer = emptyBuffer
   #chunk = Buffer.allocUnsafe(chunkBytes)
   #length = 0
-  /** Where the content of each of `parts` lies in the message; equal ends mean absent. */
+  /**
+   * The start and end offsets in the message of each entry of `kvFields`. Equal offsets mean that
+   * the field is absent.
+   */
   readonly #starts = kvFields.map(() => 0)
   readonly #ends = kvFields.map(() => 0)
 
@@ -118,7 +132,7 @@ class KeyValueJsonWriter {
   }
 
   writeBytes(text: Buffer): void {
-    // The texts are short; a loop beats the call of a copy.
+    // These texts are so short that a loop is faster than a native copy.
     for (let i = 0; i < text.length; i++) this.#chunk[this.#length++] = text[i] ?? 0
   }
 
@@ -130,7 +144,7 @@ class KeyValueJsonWriter {
       const kvField = kvFields[i]
       const from = this.#starts[i] ?? 0
       const to = this.#ends[i] ?? 0
-      // A field may be on the wire although it is zero; JSON leaves it out nevertheless.
+      // A field may be on the wire even though it is zero, but JSON still omits it.
       if (kvField === undefined || from === to) continue
       if (!kvField.isBytes && to - from === 1 && this.message[from] === 0) continue
       this.writeBytes(separator)
@@ -196,7 +210,7 @@ const base64Alphabet = Buffer.from(
 )
 const base64Padding = 0x3d
 
-/** Seven bytes of a varint hold 49 bits, which a double holds exactly. */
+/** A varint of seven bytes holds 49 bits, which a double represents exactly. */
 const maxExactVarintBytes = 7
 
 function formatVarint(bytes: Buffer, from: number, to: number): string {

@@ -1,15 +1,15 @@
-// raw-range.ts: simple output made straight from the bytes of a RangeResponse.
+// This module writes the simple format for a RangeResponse directly from its encoded bytes.
 //
-// A prefix of 300,000 keys decoded into objects costs more time and memory than all the rest of
-// `get`. The answer is therefore walked as it came from the wire:
+// Decoding 300,000 keys into objects costs more time and memory than all the rest of `get`, so the
+// response is scanned in its wire format:
 //
 //     12 len  0a len key  10 create  18 mod  20 version  2a len value  30 lease     one key
-//     ......  ......^^^^  ............................   ......^^^^^^               what is kept
+//     ......  ......^^^^  ............................   ......^^^^^^               printed
 //
-// The kept bytes and their two line feeds never need more room than the wire took (each field has
-// at least two bytes in front), so a block of the message is copied into one piece and compacted
-// there in place: per key two moves inside one buffer, and nothing to collect. Form hex grows
-// fourfold and is written from the message into a piece instead.
+// The key, the value and their two newlines never need more space than their encoding, because each
+// field has at least two bytes in front. A block of the message is therefore copied into a chunk
+// and compacted in place, which takes two moves per key and creates no garbage. Hexadecimal output
+// is four times larger, so it is written from the message into a separate chunk.
 
 import {
   type FieldSpan,
@@ -20,7 +20,10 @@ import {
 } from '../../protocol/etcd/wire.js'
 import { writeHex } from './output-buffer.js'
 
-/** Large enough that the cost of a write vanishes, small enough to stay in the cache. */
+/**
+ * The chunk size is large enough to make the overhead of a write negligible, and small enough to
+ * fit in the CPU cache.
+ */
 const chunkBytes = 256 * 1024
 
 const lineFeed = 0x0a
@@ -30,13 +33,19 @@ interface RawRangeOptions {
   valuesOnly: boolean
 }
 
-/** A piece is valid until the next one is asked for. Throws RangeError on a damaged message. */
+/**
+ * Yields the output in chunks, each valid only until the next is requested. Throws a RangeError if
+ * the message is malformed.
+ */
 export function formatRangeChunks(message: Buffer, options: RawRangeOptions): Iterable<Buffer> {
   const { form, valuesOnly } = options
   return form === 'hex' ? hexChunks(message, valuesOnly) : plainChunks(message, valuesOnly)
 }
 
-/** All of it in the plain form, for a small message: a generator takes its time to begin. */
+/**
+ * Returns the whole plain output of a small message at once, which avoids the startup cost of a
+ * generator.
+ */
 export function formatSmallRange(message: Buffer, { valuesOnly }: { valuesOnly: boolean }): Buffer {
   const chunk = Buffer.from(message)
   return chunk.subarray(0, compactToLines(chunk, chunk.length, valuesOnly))
@@ -54,7 +63,10 @@ function* plainChunks(message: Buffer, valuesOnly: boolean): Generator<Buffer> {
   }
 }
 
-/** End of the last field that ends within sizeMax bytes; the end of the first if none does. */
+/**
+ * Returns the end offset of the last field that ends within `maxBytes` of `from`, or of the first
+ * field if none does.
+ */
 function wholeFieldsEnd(message: Buffer, from: number, maxBytes: number): number {
   const field: FieldSpan = { tag: 0, from: 0, to: 0 }
   let end = from
@@ -66,7 +78,10 @@ function wholeFieldsEnd(message: Buffer, from: number, maxBytes: number): number
   return end
 }
 
-/** Turns the whole fields in piece[0, size) into lines; returns how many bytes they take. */
+/**
+ * Converts the complete fields in `chunk[0, size)` to output lines in place, and returns their
+ * length in bytes.
+ */
 function compactToLines(chunk: Buffer, size: number, valuesOnly: boolean): number {
   const field: FieldSpan = { tag: 0, from: 0, to: 0 }
   const kv: KeyValueSpan = { keyFrom: 0, keyTo: 0, valueFrom: 0, valueTo: 0 }
@@ -81,8 +96,8 @@ function compactToLines(chunk: Buffer, size: number, valuesOnly: boolean): numbe
       length = moveLine(chunk, length, kv.keyFrom, kv.keyTo)
       length = moveLine(chunk, length, kv.valueFrom, kv.valueTo)
     } else {
-      // The value stands before the key, which no server does but the format allows: moving the
-      // key first would write over it.
+      // The value precedes the key. No server sends that, but protobuf allows it, and moving the
+      // key first would overwrite the value.
       const value = Buffer.from(chunk.subarray(kv.valueFrom, kv.valueTo))
       length = moveLine(chunk, length, kv.keyFrom, kv.keyTo)
       length += value.copy(chunk, length)

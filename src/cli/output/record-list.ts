@@ -1,11 +1,11 @@
-// record-list.ts: prints a table that is wider than the terminal as one record below the other.
+// This module prints a table that is wider than the terminal as a vertical list of records.
 import { paintCell, type TableAppearance, type TableText } from './box.js'
 import type { Terminal } from './terminal.js'
 
-/** Beside each cell, and at the end of the line. */
+/** The width of the padding and border of each cell, and of the border that ends the line. */
 const [cellOverhead, endBorderWidth] = [3, 1]
 
-/** Whether the lines of the box are longer than that. */
+/** Returns whether the table, drawn with borders, would be wider than the terminal. */
 export function isWiderThanTerminal(
   { titles, rows }: TableText,
   { width: terminalWidth, textWidth }: Terminal,
@@ -20,22 +20,22 @@ export function isWiderThanTerminal(
   return widths.reduce((sum, width) => sum + width + cellOverhead, endBorderWidth) > terminalWidth
 }
 
-/** Between a title and its value. */
+/** The space between a title and its value. */
 const gap = '   '
 
-/** However narrow the terminal is. */
+/** The minimum width of a value, however narrow the terminal is. */
 const minValueWidth = 8
 
 /**
- * A table that is wider than the terminal, as records one below the other. Its lines would wrap
- * otherwise, and nobody could tell the columns apart:
+ * Yields each row as a record of titles and values. As a table, the lines would wrap and the
+ * columns would be unreadable.
  *
  *     ENDPOINT   127.0.0.1:2379
  *     VERSION    3.7.4
  *
  *     ENDPOINT   127.0.0.1:22379
  *
- * What has no value is left out. A long value goes on below itself.
+ * Empty cells are omitted. A long value wraps onto indented lines.
  */
 export function* formatRecords(
   { titles, rows }: TableText,

@@ -1,5 +1,5 @@
-// answer-parts.ts: parts of answers that several formats write alike: names of numbers, ranges of
-// permissions, progress of a watch, the roles of a user.
+// This module formats the parts of etcd responses that several output formats print in the same
+// way: enum names, permission ranges, watch progress notifications and the roles of a user.
 import { type Permission, Permission_Type } from '../../protocol/etcd/gen/auth.js'
 import { Event_EventType } from '../../protocol/etcd/gen/kv.js'
 import {
@@ -10,7 +10,10 @@ import {
 import type { OutputBuffer } from './output-buffer.js'
 import type { Format, Output, ResultOf } from './result.js'
 
-/** A number that a newer server may send and that has no name here stays a number. */
+/**
+ * Returns a function that names an enum value. An unknown value, which a newer server may send, is
+ * printed as a number.
+ */
 const enumNamer =
   (names: Readonly<Record<number, string>>) =>
   (value: number): string =>
@@ -33,10 +36,11 @@ export const permissionName = enumNamer({
   [Permission_Type.READWRITE]: 'READWRITE',
 })
 
+/** Returns whether a range end is "\0", which in etcd means that the range has no upper bound. */
 export const isOpenEnd = (rangeEnd: Uint8Array): boolean =>
   rangeEnd.length === 1 && rangeEnd[0] === 0
 
-/** Adds `key`, `[key, end)` or `[key, <open ended>`, without the note on prefixes. */
+/** Writes `key`, `[key, end)` or `[key, <open ended>`, without the "(prefix ...)" suffix. */
 export function writeKeyRange(
   out: OutputBuffer,
   key: Uint8Array,
@@ -47,11 +51,15 @@ export function writeKeyRange(
   return isOpenEnd(rangeEnd) ? out.text(', <open ended>') : out.text(', ').bytes(rangeEnd).text(')')
 }
 
+/** Returns whether a permission covers exactly the keys that start with its `key`. */
 export function isPrefixPermission({ key, range_end: rangeEnd }: Permission): boolean {
   return key.length > 0 && rangeEnd.length > 0 && prefixEnd(key).equals(rangeEnd)
 }
 
-/** The permissions of a role. root may do everything without having one stored. */
+/**
+ * Returns the permissions of a role. The root role has full access even though it has no stored
+ * permission.
+ */
 export function rolePermissions(
   role: string,
   response: AuthRoleGetResponse,
@@ -67,7 +75,10 @@ const fullAccess: Permission = {
   range_end: openEnd,
 }
 
-/** First key after all keys with the prefix: its last byte below 0xff goes up, the rest goes. */
+/**
+ * Returns the first key after all keys with the prefix, by incrementing its last byte below 0xff
+ * and dropping the rest.
+ */
 function prefixEnd(prefix: Buffer): Buffer {
   const lastIndex = prefix.findLastIndex((byte) => byte < 0xff)
   if (lastIndex < 0) return openEnd
@@ -76,7 +87,10 @@ function prefixEnd(prefix: Buffer): Buffer {
   return end
 }
 
-/** Up to which revision all changes were told; undefined for any other answer. */
+/**
+ * Returns the revision of a progress notification, up to which all events have been delivered.
+ * Returns undefined for any other response.
+ */
 export function progressRevision(response: WatchResponse): string | undefined {
   const revision = response.header?.revision ?? '0'
   const isProgress =
@@ -89,15 +103,18 @@ export function progressRevision(response: WatchResponse): string | undefined {
 }
 
 /**
- * Each of etcdctl's formats has this line on standard output, before what it makes of the answer;
- * nothing when the answer is no progress notification.
+ * Returns the line that every etcdctl format prints to standard output before a progress
+ * notification, or an empty string for any other response.
  */
 export function progressLine(response: WatchResponse): string {
   const revision = progressRevision(response)
   return revision === undefined ? '' : `progress notify: ${revision}\n`
 }
 
-/** Only the roles go through the format; etcdctl prints the frame the same in each. */
+/**
+ * Formats `user get --detail`. Only the roles use the selected format; etcdctl prints the same text
+ * around them in every format.
+ */
 export function formatUserDetail(
   { user, roles }: ResultOf<'userDetail'>,
   print: Format['print'],

@@ -1,5 +1,6 @@
-// result-rows.ts: the results of etcdctl's commands in the formats of rows: jsonl, yaml, csv,
-// markdown. A command may print several results, as watch does: their rows go on below each other.
+// This module prints the results of etcdctl's commands in the row formats: jsonl, yaml, csv and
+// markdown. If a command prints several results, as `watch` does, their rows form one continuous
+// list.
 import {
   emptyRangeResponse,
   mergeRangeMetadata,
@@ -13,12 +14,16 @@ import { type ResultTable, resultTable } from './result-tables.js'
 import { loadRowFormat } from './row-list.js'
 import { singleRowTable } from './single-row-results.js'
 
+/** Returns the `Format` for the row format called `name`. */
 export async function newRowBasedFormat(name: string, settings: FormatSettings): Promise<Format> {
   const newWriter = await loadRowFormat(name, settings)
   let columnNames = ''
   let writer: RowWriter<unknown> | undefined
 
-  /** The writer of the result before, so that a header stands above all rows once. */
+  /**
+   * Reuses the previous result's writer if the columns are the same, so that the header is printed
+   * only once.
+   */
   function writerFor(columns: readonly Column<unknown>[]): RowWriter<unknown> {
     const newColumnNames = columns.map(({ name }) => name).join()
     if (writer === undefined || newColumnNames !== columnNames) writer = newWriter(columns)
@@ -58,7 +63,7 @@ function tableForResult(result: Result, settings: FormatSettings): ResultTable |
   return resultTable(result, settings) ?? singleRowTable(result, settings)
 }
 
-/** Waits for the end, where the number is. */
+/** Returns a printer for --count-only, which prints nothing until the count is known at the end. */
 function newCountPrinter(print: (result: ResultOf<'get'>) => { stdout: Buffer }): RangePrinter {
   let summary = emptyRangeResponse
   return {

@@ -1,7 +1,8 @@
-// sheets.ts: the rows and columns of every result that has a table.
+// This module defines the rows and columns of every result that can be printed as a table.
 //
-// member list, the endpoint commands and those on snapshot files have etcdctl's tables. etcdctl
-// has none for the rest and fails; where a table makes sense there is one here all the same.
+// The tables for `member list`, the endpoint commands and the snapshot commands match those of
+// etcdctl. etcdctl fails for the other commands, but tsctl provides a table wherever one makes
+// sense.
 import { formatGoDuration } from '../../protocol/etcd/duration.js'
 import type { Permission } from '../../protocol/etcd/gen/auth.js'
 import type {
@@ -32,11 +33,15 @@ import { alarmName, isOpenEnd, permissionName, rolePermissions } from './respons
 import type { EndpointHealth, FormatSettings, Result, ResultKind, ResultOf } from './result.js'
 import { parseInteger } from './value.js'
 
+/** The rows and columns of a result. */
 export interface ResultTable {
-  /** Each takes the rows beside it. */
+  /** The columns, each of which accepts the elements of `rows`. */
   columns: readonly Column<unknown>[]
   rows: readonly unknown[]
-  /** --columns is not for it: after a change it is too late to say that a column does not exist. */
+  /**
+   * Whether --columns is ignored. This is set for writes, because it is too late to report an
+   * unknown column once the change has been made.
+   */
   ignoresColumnsFlag?: boolean
 }
 
@@ -45,12 +50,16 @@ const tableOf = <Row>(columns: readonly Column<Row>[], rows: readonly Row[]): Re
   rows,
 })
 
-/** The rows of a result, in the columns asked for; undefined for one without a table. */
+/**
+ * Returns the table for a result, with the columns that --columns selects, or undefined if the
+ * result has no table.
+ */
 export function resultTable(
   result: Result,
   settings: KeyValueSettings & Pick<FormatSettings, 'columns'>,
 ): ResultTable | undefined {
-  // The kind picked the entry, so the entry fits the result; the compiler cannot follow that.
+  // The entry was selected by `result.kind`, so it accepts this result, but the compiler cannot
+  // infer that.
   const buildTable = tableBuilders[result.kind as TableKind] as TableBuilder<Result> | undefined
   const table = buildTable?.(result, settings)
   if (table === undefined || table.ignoresColumnsFlag === true) return table
@@ -59,6 +68,7 @@ export function resultTable(
 
 type TableBuilder<R> = (result: R, settings: KeyValueSettings) => ResultTable
 
+/** The kinds of result that have a table. */
 export type TableKind = keyof typeof tableBuilders
 
 const tableBuilders = {
@@ -79,7 +89,7 @@ const tableBuilders = {
     if (time === undefined) return tableOf(columns, rows)
     const timeColumn: Column<EventRow> = {
       ...nameColumn('time', () => new Date(time.at).toISOString()),
-      // The day is the same for most of a table.
+      // Omit the date, which is the same for most rows.
       cell: () => time.text.replace(/^.* /, ''),
     }
     return tableOf([timeColumn, ...columns], rows)
@@ -182,7 +192,10 @@ const alarmColumns: readonly Column<AlarmMember>[] = [
   { name: 'alarm', value: ({ alarm }) => alarmName(alarm) },
 ]
 
-/** Names of users and roles may hold anything, but --hex is not for them. */
+/**
+ * Returns a column for names of users or roles. They may contain any character and are escaped, but
+ * --hex does not apply to them.
+ */
 function nameColumn<Row>(name: string, value: (row: Row) => string): Column<Row> {
   return { name, isLeftAligned: true, value, cell: (row) => displayText(Buffer.from(value(row))) }
 }

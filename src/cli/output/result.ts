@@ -1,8 +1,9 @@
-// result.ts: what a command can have to say, and what a format is.
+// This module defines `Result`, the outcome of a command, and `Format`, which prints it.
 //
-// A command ends in a Result: the message of the server, plus what the text needs and the message
-// lacks (a name as typed, an id). A format is a pure function from a result to bytes; who writes
-// them is not its concern. Text is bytes: keys and values are never decoded on their way out.
+// A result holds the server's response, plus anything that the output needs and the response lacks,
+// such as a name as the user typed it, or an ID. A format is a pure function from a result to
+// bytes, and does no I/O. Keys and values stay bytes and are never decoded as text on their way
+// out.
 
 import type {
   SnapshotHashKv,
@@ -16,48 +17,60 @@ import type { Column } from './column.js'
 import type { OutputBuffer, ValueRenderer } from './output-buffer.js'
 import type { Decode } from './value.js'
 
-/** Everything a command can print through a format. Ids are decimal strings, as in the messages. */
+/**
+ * Everything that a command can print through a format. IDs are decimal strings, as in the protobuf
+ * messages.
+ */
 export type Result =
   | { kind: 'put'; response: rpc.PutResponse }
-  /** Also the key line of lock and elect. */
+  /** `lock` and `elect` also use this kind to print their key. */
   | ({ kind: 'get'; response: rpc.RangeResponse } & Partial<RangeOptions>)
   | { kind: 'del'; response: rpc.DeleteRangeResponse }
   | { kind: 'txn'; response: rpc.TxnResponse }
-  /** One answer of the stream. An answer that is a progress notification is told by its content. */
+  /** One response of a watch stream. A progress notification is recognized by its content. */
   | {
       kind: 'watch'
       response: rpc.WatchResponse
       withPrevious?: boolean | undefined
-      /** When it was told; the text is for people. */
+      /** The time at which the response was received. `text` is its human-readable form. */
       time?: { at: number; text: string }
     }
   | { kind: 'leaseGrant'; response: rpc.LeaseGrantResponse }
   | { kind: 'leaseRevoke'; response: rpc.LeaseRevokeResponse; leaseId: string }
   | { kind: 'leaseKeepAlive'; response: rpc.LeaseKeepAliveResponse }
-  /** The stream of keep-alive answers ended: a line in simple, nothing elsewhere. */
+  /**
+   * The keep-alive stream has ended. The simple format prints a line, and the other formats print
+   * nothing.
+   */
   | { kind: 'leaseKeepAliveEnd'; leaseId: string }
   | { kind: 'leaseTimeToLive'; response: rpc.LeaseTimeToLiveResponse; withKeys: boolean }
   | { kind: 'leaseList'; response: rpc.LeaseLeasesResponse }
   | { kind: 'memberList'; response: rpc.MemberListResponse }
-  /** name and peerUrls (the text of the flag) are as typed; simple shows them as settings. */
+  /**
+   * `name` and `peerUrls` (the flag's value) are as the user typed them. The simple format prints
+   * them as settings for the new member.
+   */
   | { kind: 'memberAdd'; response: rpc.MemberAddResponse; name: string; peerUrls: string }
   | { kind: 'memberRemove'; response: rpc.MemberRemoveResponse; memberId: string }
   | { kind: 'memberUpdate'; response: rpc.MemberUpdateResponse; memberId: string }
   | { kind: 'memberPromote'; response: rpc.MemberPromoteResponse; memberId: string }
-  /** Rows in the order in which the answers came. */
+  /** The rows are in the order in which the responses arrived. */
   | { kind: 'endpointHealth'; rows: readonly EndpointHealth[] }
   | { kind: 'endpointStatus'; rows: readonly EndpointResponse<rpc.StatusResponse>[] }
   | { kind: 'endpointHashKv'; rows: readonly EndpointResponse<rpc.HashKVResponse>[] }
   | { kind: 'moveLeader'; response: rpc.MoveLeaderResponse; fromId: string; toId: string }
   | { kind: 'downgrade'; response: rpc.DowngradeResponse; action: 'validate' | 'enable' | 'cancel' }
-  /** Those that are raised, or that were. */
+  /** The active alarms or, with `isDisarmed`, those that were just disarmed. */
   | { kind: 'alarm'; response: rpc.AlarmResponse; isDisarmed?: boolean }
   | { kind: 'roleAdd'; response: rpc.AuthRoleAddResponse; role: string }
   | { kind: 'roleDelete'; response: rpc.AuthRoleDeleteResponse; role: string }
   | { kind: 'roleGet'; response: rpc.AuthRoleGetResponse; role: string }
   | { kind: 'roleList'; response: rpc.AuthRoleListResponse }
   | { kind: 'roleGrantPermission'; response: rpc.AuthRoleGrantPermissionResponse; role: string }
-  /** key is the argument as typed (empty stays empty), rangeEnd the end that was computed. */
+  /**
+   * `key` is the argument as typed, even if it is empty. `rangeEnd` is the computed end of the
+   * range.
+   */
   | {
       kind: 'roleRevokePermission'
       response: rpc.AuthRoleRevokePermissionResponse
@@ -65,11 +78,14 @@ export type Result =
       key: Buffer
       rangeEnd: Buffer
     }
-  /** user without the password that `name:password` may carry. */
+  /** `user` is the name alone, without the password of a `name:password` argument. */
   | { kind: 'userAdd'; response: rpc.AuthUserAddResponse; user: string }
   | { kind: 'userDelete'; response: rpc.AuthUserDeleteResponse; user: string }
   | { kind: 'userGet'; response: rpc.AuthUserGetResponse; user: string }
-  /** user get --detail: a frame that is the same in every format, the roles in the chosen one. */
+  /**
+   * The result of `user get --detail`. The roles are printed in the selected format, and the text
+   * around them is the same in all formats.
+   */
   | { kind: 'userDetail'; user: string; roles: readonly RoleResponse[] }
   | { kind: 'userList'; response: rpc.AuthUserListResponse }
   | { kind: 'userPasswd'; response: rpc.AuthUserChangePasswordResponse }
@@ -77,29 +93,33 @@ export type Result =
   | { kind: 'userRevokeRole'; response: rpc.AuthUserRevokeRoleResponse; user: string; role: string }
   | { kind: 'authStatus'; response: rpc.AuthStatusResponse }
   | { kind: 'snapshotStatus'; status: SnapshotStatus }
-  /** hashkv of a snapshot file, not of an endpoint. */
+  /** The hash of a snapshot file, as opposed to that of an endpoint. */
   | { kind: 'snapshotHashKv'; hash: SnapshotHashKv }
   | { kind: 'snapshotVerify'; report: SnapshotReport }
 
-/** What was asked for of the pairs in a range. */
+/** The options that select which parts of a range response are printed. */
 export interface RangeOptions {
-  /** --print-value-only, which simple knows. */
+  /** The --print-value-only flag, which only the simple format supports. */
   valuesOnly: boolean
-  /** Rows have no value then, instead of an empty one. */
+  /** Whether rows omit the value instead of showing an empty one. */
   keysOnly?: boolean
-  /** One row with the number. */
+  /** Whether to print a single row with the count. */
   countOnly?: boolean
 }
 
 export type ResultKind = Result['kind']
+/** The member of `Result` that has the given kind. */
 export type ResultOf<K extends ResultKind> = Extract<Result, { kind: K }>
 
 export interface EndpointHealth {
   endpoint: string
   health: boolean
-  /** Nanoseconds; undefined when no client could be made for the endpoint. */
+  /** The duration in nanoseconds, or undefined if no client could be created for the endpoint. */
   tookNs: bigint | undefined
-  /** Empty when there is none. In simple a row with an error goes to standard error. */
+  /**
+   * The error message, or an empty string. The simple format prints a row with an error to standard
+   * error.
+   */
   error: string
 }
 
@@ -113,53 +133,73 @@ export interface RoleResponse {
   response: rpc.AuthRoleGetResponse
 }
 
-/** What goes where. Absent means nothing to write. */
+/** The data to write to standard output and, if present, to standard error. */
 export interface Output {
   stdout: Buffer | string
   stderr?: string
 }
 
 export interface Format {
-  /** Throws UnsupportedFormatError when etcdctl has no such form either. */
+  /**
+   * Formats a result. Throws `UnsupportedFormatError` if the format does not support it, as in
+   * etcdctl.
+   */
   print(result: Result): Output
-  /** What stands below everything, when the command has succeeded. */
+  /** Returns any trailing output. It is called after the command has succeeded. */
   end?(): Output
-  /** For ranges of any size: the same bytes as from print(), in less memory. */
+  /**
+   * Returns a printer for ranges of any size, which produces the same bytes as `print()` with less
+   * memory.
+   */
   range(options: RangeOptions): RangePrinter
 }
 
 /**
- * Prints a range from undecoded RangeResponses that are the answer when they are put one after the
- * other. Output is valid until more is asked for: its memory is used again.
+ * Prints a range from a sequence of encoded RangeResponses that together form the whole response.
+ * Each output chunk is valid only until the next is requested, because its memory is reused.
  */
 export interface RangePrinter {
-  /** Throws RangeError on a damaged message. */
+  /** Formats the next encoded response. Throws a RangeError if it is malformed. */
   add(message: Buffer): Iterable<Buffer>
-  /** What stands below the last pair. */
+  /** Returns the output that follows the last key-value. */
   end(): Iterable<Buffer>
 }
 
-/** Formats that begin with the header, which must then be in the first message. */
+/**
+ * Returns whether a format prints the response header first, in which case the first message must
+ * contain it.
+ */
 export const beginsWithHeader = (name: string): boolean =>
   ['json', 'fields', 'protobuf'].includes(name)
 
 export interface FormatSettings {
-  /** --hex: keys and values in simple, ids in fields, member ids in json. */
+  /**
+   * The --hex flag, which affects keys and values in the simple format, IDs in fields, and member
+   * IDs in json.
+   */
   hex: boolean
   tableStyle: TableStyle
-  /** Colour in tables. The caller decides (terminal, NO_COLOR, --color). */
+  /**
+   * Whether tables are colored. The caller decides this from the terminal, NO_COLOR and --color.
+   */
   color: boolean
-  /** The names given to --columns; none or absent: all. */
+  /** The names passed to --columns. If this is empty or absent, all columns are printed. */
   columns?: readonly string[]
-  /** --decode: what a stored value says. */
+  /** For --decode: converts a stored value to a structured one. */
   decode?: Decode
-  /** The same for the format simple: see decode.ts. */
+  /** For --decode in the simple format: renders a stored value as text. */
   decodedText?: ValueRenderer
-  /** Standard output is a terminal: what is not printable is escaped in new commands. */
+  /**
+   * Whether standard output is a terminal. If so, commands that etcdctl does not have escape
+   * unprintable characters.
+   */
   isTerminal?: boolean
-  /** Columns of the terminal that tables are to fit; absent: they are etcdctl's, however wide. */
+  /**
+   * The terminal width that tables must fit. If it is absent, tables are drawn as in etcdctl, at
+   * any width.
+   */
   width?: number | undefined
-  /** Colour in the format simple; absent: none. */
+  /** Colors the simple format. If it is absent, there is no color. */
   paint?: Paint
 }
 
@@ -177,35 +217,41 @@ export const formatNames = [
   'csv',
   'markdown',
 ] as const
-/** Formats whose output is a row after the other, in any number of pieces. */
+/**
+ * Returns whether a format prints independent rows, so that its output can be streamed in any
+ * number of chunks.
+ */
 export const isRowFormat = (name: string): boolean =>
   ['jsonl', 'yaml', 'csv', 'markdown'].includes(name)
 
+/** Returns whether a format supports --columns. */
 export const hasColumns = (name: string): boolean => name === 'table' || isRowFormat(name)
 
 export type FormatName = (typeof formatNames)[number]
 
 /**
- * What a format of rows is: it adds one row after the other to the output, so that a list of any
- * length streams. Only a table keeps its rows until the end.
+ * Writes rows to the output one at a time, so that a list of any length can be streamed. Only the
+ * table format buffers its rows until the end.
  */
 export interface RowWriter<Row> {
-  /** Adds a row; before the first one, what stands above them all. */
+  /** Writes a row, preceded by any header if it is the first. */
   row(out: OutputBuffer, row: Row): unknown
-  /** Adds what stands below the last row. */
+  /** Writes whatever follows the last row. */
   end(out: OutputBuffer): unknown
 }
 
+/** Creates a `RowWriter` for a set of columns. */
 export type RowFormat = <Row>(columns: readonly Column<Row>[]) => RowWriter<Row>
 
 /**
- * etcdctl finds a bad name before it sends a request, but a format without a form for a result only
- * when it prints: by then `member add … -w fields` has added the member.
+ * The error for an unknown format, or for a format that cannot print a result. etcdctl detects the
+ * first case before it sends a request, but the second only when it prints. By then, `member add …
+ * -w fields` has already added the member.
  */
 export class UnsupportedFormatError extends Error {
   override readonly name = 'UnsupportedFormatError'
   readonly exitCode = 4
-  /** A line above the error, whose own text is etcdctl's. */
+  /** An explanation to print above the error, whose own message must match etcdctl's. */
   readonly hint: string | undefined
 
   constructor(message: string, hint?: string) {
@@ -224,6 +270,7 @@ export class UnsupportedFormatError extends Error {
     return new UnsupportedFormatError(`--columns is for ${list}, not for the format ${name}`)
   }
 
+  /** Returns etcdctl's error for a format that cannot print the command's result. */
   static unsupportedResult(format: string): UnsupportedFormatError {
     return new UnsupportedFormatError(`${format} not supported as output format`)
   }
@@ -238,7 +285,10 @@ export class UnsupportedFormatError extends Error {
     return new UnsupportedFormatError(`unknown column ${quoteGoString(name)}; there are ${list}`)
   }
 
-  /** The one answer that etcdctl tries to encode and cannot; in brackets it shows the answer. */
+  /**
+   * Returns the error for `lease revoke -w protobuf`, the one response that etcdctl tries to encode
+   * and cannot. The message includes the response in parentheses.
+   */
   static leaseRevokeEncoding(responseText: string): UnsupportedFormatError {
     const type = '*clientv3.LeaseRevokeResponse'
     return new UnsupportedFormatError(`marshal unsupported for type ${type} (${responseText})`)

@@ -1,6 +1,6 @@
-// row-list.ts: lists of any length in the format of --write-out. Each batch of rows is written
-// when it comes and then forgotten, so that the first line comes at once and memory stays flat;
-// only a table has to wait for the last row.
+// This module streams a list of rows of any length in the --write-out format. Each batch is written
+// as it arrives and then discarded, so that output starts immediately and memory use stays
+// constant. Only the table format has to wait for the last row.
 
 import type { Column } from './column.js'
 import { selectColumns } from './column-selection.js'
@@ -14,24 +14,33 @@ import {
 } from './result.js'
 
 /**
- * Rows as they come: a page of keys, the events of an answer, or all at once in one batch. A row is
- * written before the next one is asked for, so that it may change then.
+ * Rows in batches, such as a page of keys, the events of one response, or all rows at once. Each
+ * row is written before the next is requested, so the producer may reuse the row object.
  */
 export type Batches<Row> = AsyncIterable<Iterable<Row>> | Iterable<Iterable<Row>>
 
-/** Writes a row in the format simple, line feed included. */
+/** Writes a row in the simple format, including its newline. */
 export type SimpleRowWriter<Row> = (out: OutputBuffer, row: Row) => unknown
 
-/** Large enough that the cost of a write vanishes, small enough to stay in the cache. */
+/**
+ * The chunk size is large enough to make the overhead of a write negligible, and small enough to
+ * fit in the CPU cache.
+ */
 const chunkBytes = 64 * 1024
 
+/**
+ * A list to print: its rows, its columns, and the function that writes a row in the simple format.
+ */
 export interface RowList<Row> {
   columns: readonly Column<Row>[]
   batches: Batches<Row>
   simple: SimpleRowWriter<Row>
 }
 
-/** The output, piece by piece. A piece is valid until the next one is asked for. */
+/**
+ * Yields the list in the format `formatName`, in chunks. Each chunk is valid only until the next is
+ * requested.
+ */
 export async function* formatRowList<Row>(
   { columns, batches, simple }: RowList<Row>,
   formatName: string,
@@ -63,7 +72,7 @@ async function newRowWriter<Row>(
   return newWriter(selectColumns(columns, settings.columns))
 }
 
-/** Finds the format of rows by its name; throws UnsupportedFormatError when it has none. */
+/** Loads a row format by name. Throws `UnsupportedFormatError` if that format cannot print rows. */
 export async function loadRowFormat(name: string, settings: FormatSettings): Promise<RowFormat> {
   switch (name) {
     case 'jsonl':

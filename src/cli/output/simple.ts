@@ -1,7 +1,8 @@
-// simple.ts: the default format, lines for people and shell scripts.
+// This module implements the simple format, which is the default: plain lines for users and shell
+// scripts.
 //
-// A key or value is written as it is, followed by a line feed, also when it is empty: scripts
-// count lines. With --hex each of its bytes becomes \xHH; nothing else changes.
+// A key or value is written unchanged and followed by a newline, even if it is empty, because
+// scripts count lines. With --hex, each of its bytes becomes \xHH and nothing else changes.
 import { formatGoDuration } from '../../protocol/etcd/duration.js'
 import type { KeyValue } from '../../protocol/etcd/gen/kv.js'
 import { AlarmType, type TxnResponse } from '../../protocol/etcd/gen/rpc.js'
@@ -42,13 +43,15 @@ import type {
 type SimpleSettings = Pick<FormatSettings, 'hex' | 'isTerminal' | 'decodedText' | 'paint'>
 
 export function newSimple({ hex, isTerminal, decodedText, paint }: SimpleSettings): Format {
-  // etcdctl writes keys as they are, on a terminal, too. It has no --decode.
+  // etcdctl writes keys unchanged, even to a terminal. They are quoted only with --decode, which
+  // etcdctl does not have.
   const settings = { hex, decodedText, quotesUnprintable: decodedText !== undefined && isTerminal }
   const print: Format['print'] = (result) => {
     if (result.kind === 'endpointHealth') return formatHealth(result.rows, paint)
     if (result.kind === 'userDetail') return formatUserDetail(result, print)
     const out = new OutputBuffer(settings)
-    // The kind picked the entry, so the entry fits the result; the compiler cannot follow that.
+    // The entry was selected by `result.kind`, so it accepts this result, but the compiler cannot
+    // infer that.
     const writeResult = resultWriters[result.kind] as (out: OutputBuffer, result: Result) => unknown
     writeResult(out, result)
     return { stdout: out.finish() }
@@ -166,7 +169,10 @@ function writeKeyValue(out: OutputBuffer, kv: KeyValue): void {
   out.line(kv.key).valueLine(kv)
 }
 
-/** The cells of tables, as they are: there are no keys and values among them. */
+/**
+ * Writes each row as comma-separated cells. They need no escaping, because they contain no keys or
+ * values.
+ */
 function writeRows<Row>(
   out: OutputBuffer,
   columns: readonly Column<Row>[],
@@ -225,7 +231,7 @@ function writeMemberAdd(
   const initialCluster = response.members.flatMap((member) =>
     member.peerURLs.map((url) => `${member.ID === id ? name : member.name}=${url}`),
   )
-  // The settings with which the new member is started, ready to be sourced by a shell.
+  // Print the settings for starting the new member, in a form that a shell can source.
   out.text(
     `\nETCD_NAME=${quoteGoString(name)}\n` +
       `ETCD_INITIAL_CLUSTER=${quoteGoString(initialCluster.join(','))}\n` +
@@ -240,7 +246,7 @@ const formatMemberChange = ({ response, memberId }: MemberChange, change: string
   `Member ${spacePaddedId(memberId)} ${change} cluster ` +
   `${spacePaddedId(response.header?.cluster_id ?? '0')}\n`
 
-// The text form of a protobuf message: a field that is zero is left out.
+// Formats an alarm in the protobuf text format, which omits fields that are zero.
 function formatAlarm(memberId: string, alarm: AlarmType): string {
   const member = memberId === '0' ? [] : [`memberID:${memberId}`]
   const type = alarm === AlarmType.NONE ? [] : [`alarm:${alarmName(alarm)}`]

@@ -1,5 +1,6 @@
-// answers.ts: results that have no table, because they are one answer: what a change did. In the
-// formats of rows each is one object, or a table of one row.
+// This module converts results that have no table of their own, mostly the outcome of a write, into
+// a single row. The row formats (jsonl, yaml, csv, markdown) print it as one object or as a one-row
+// table.
 import type {
   DeleteRangeResponse,
   PutResponse,
@@ -16,9 +17,10 @@ type Fields = Readonly<Record<string, Value>>
 
 type SingleRowKind = Exclude<ResultKind, TableKind | 'leaseKeepAliveEnd'>
 
-/** The fields of a result for which sheetOf() has nothing. */
+/** Returns a one-row table for a result for which `resultTable()` returns undefined. */
 export function singleRowTable(result: Result, settings: KeyValueSettings): ResultTable {
-  // The kind picked the entry, so the entry fits the result; the compiler cannot follow that.
+  // The entry was selected by `result.kind`, so it accepts this result, but the compiler cannot
+  // infer that.
   const buildFields = fieldBuilders[result.kind as SingleRowKind] as (
     result: Result,
     settings: KeyValueSettings,
@@ -101,7 +103,9 @@ const txnFields = ({ succeeded, responses }: TxnResponse, settings: KeyValueSett
   responses: responses.map((response) => operationFields(response, settings)),
 })
 
-/** Under the word that the operation has in a transaction: `{ "get": [...] }`. */
+/**
+ * Returns the result of a transaction operation, keyed by the operation's name: `{ "get": [...] }`.
+ */
 function operationFields(response: ResponseOp, settings: KeyValueSettings): Fields {
   const { response_range: range, response_put: putResponse, response_txn: nestedTxn } = response
   const { response_delete_range: deleted } = response

@@ -1,6 +1,6 @@
-// growing-table.ts: one table that rows are added to for as long as somebody watches. What comes
-// later cannot change the widths, so they are settled with the first rows and the terminal: long
-// cells are cut, and columns that have no room at all are left out.
+// This module prints a table to which rows are appended for as long as a watch runs. Lines that
+// have been printed cannot change, so the column widths are fixed from the first rows and the
+// terminal's width. Long cells are truncated, and columns that do not fit are omitted.
 
 import { type BoxDrawer, newBoxDrawer, type TableAppearance } from './box.js'
 import { type Column, cellText, columnTitle } from './column.js'
@@ -8,19 +8,19 @@ import { newTableCellRenderer } from './display-text.js'
 import type { Terminal } from './terminal.js'
 
 export interface StreamingTable {
-  /** The lines that these rows add; before the first ones the header. */
+  /** Returns the lines for these rows, preceded by the header on the first call. */
   add(rows: readonly unknown[]): string
-  /** Whether something of the last rows is not shown. */
+  /** Whether any cell has been truncated or any column omitted. */
   readonly isTruncated: boolean
 }
 
-/** A key that comes later may be longer than the first one. */
+/** The minimum width of a text column, because later keys may be longer than the first. */
 const minTextWidth = 24
 const minNumberWidth = 8
-/** What is as long in every row. */
+/** The widths of the columns whose cells have a known length. */
 const knownWidths: Readonly<Record<string, number>> = { event: 6, time: 8 }
 
-/** Beside each cell, and at the end of the line. */
+/** The width of the padding and border of each cell, and of the border that ends the line. */
 const [cellOverhead, endBorderWidth] = [3, 1]
 
 interface FittedColumn {

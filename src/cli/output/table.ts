@@ -1,8 +1,9 @@
-// table.ts: rows as boxes for people. This module is loaded only when a table is asked for, chalk
-// only for colour, and string-width only for a terminal.
+// This module implements the table format. It is loaded lazily, and in turn loads chalk only for
+// color and string-width only for a terminal.
 //
-// A table is drawn when its widest cells are known, so all of it is kept until then. Cells are not
-// wrapped. One that is so long that nobody reads it is cut, as every row would be as wide.
+// A table can be drawn only when its widest cells are known, so all rows are buffered until the
+// end. Cells are not wrapped. An extremely long cell is truncated, because it would make every row
+// equally wide.
 import { getHeapStatistics } from 'node:v8'
 import { emptyRangeResponse } from '../../protocol/etcd/range-summary.js'
 import { drawTable } from './box.js'
@@ -33,7 +34,8 @@ export async function newTable(settings: FormatSettings): Promise<Format> {
     if (result.kind === 'leaseKeepAliveEnd') return { stdout: '' }
     const table = resultTable(result, settings)
     if (table === undefined) throw UnsupportedFormatError.unsupportedResult('table')
-    // A stream may bring many answers without events; a box without rows would only be noise.
+    // A watch may deliver many responses without events, and an empty table for each would be
+    // noise.
     if (result.kind === 'watch' && result.response.events.length === 0) {
       return { stdout: progressLine(result.response) }
     }
@@ -68,21 +70,34 @@ export async function newTable(settings: FormatSettings): Promise<Format> {
 
 const truncationHint = 'cut to fit the terminal; -w jsonl prints all\n'
 
-/** What a table may have in all: nobody reads as much. */
+/** The limit on the total size of a table, which is far more than a user can read. */
 const maxTableCharacters = 2 ** 27
 
-/** Of the memory that Node may take: the cells are all there before the first line is drawn. */
+/**
+ * The fraction of Node's heap limit that the cells may use. All cells are in memory before the
+ * first line is drawn.
+ */
 const maxHeapFraction = 0.25
 
-/** Part of that memory is for what is new, and never holds cells. */
+/**
+ * The part of the heap limit that belongs to the young generation, which is not available for
+ * buffered cells.
+ */
 const youngGenerationBytes = 48 * 1024 * 1024
 
-/** So much has room in any memory: to ask how large it is takes time. */
+/**
+ * A table of this size fits in any heap. The heap limit is queried only for larger tables, because
+ * that takes time.
+ */
 const smallTableBytes = 2 ** 20
 
-/** What a cell takes beside its characters. */
+/** The memory that a cell uses in addition to its characters. */
 const cellOverheadBytes = 32
 
+/**
+ * Returns the row format that buffers all rows and draws them as a table at the end. Its writer
+ * throws `UnsupportedFormatError` if the table becomes too large.
+ */
 export async function newTableRowFormat(settings: FormatSettings): Promise<RowFormat> {
   const { hex, tableStyle, color, width } = settings
   const appearance = { tableStyle, paint: await loadPaint(color) }

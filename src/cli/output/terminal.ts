@@ -1,4 +1,5 @@
-// terminal.ts: loads the text measurement lazily, so that output to a pipe does not pay for it.
+// This module loads the text measurement functions lazily, so that output to a pipe does not pay
+// for loading them.
 import type * as measurement from './text-width.js'
 
 /** The width of a terminal in columns, and the functions that fit text to it. */

@@ -1,14 +1,19 @@
-// text-width.ts: measures, folds and cuts text by the terminal columns that it takes.
+// This module measures, wraps and truncates text by the number of terminal columns that it
+// occupies.
 //
-// string-width takes tens of milliseconds to load. Commands import this module lazily, and only
-// when they fit their output to a terminal.
+// string-width takes tens of milliseconds to load. Commands therefore import this module lazily,
+// and only when they fit their output to a terminal.
 import stringWidth from 'string-width'
 
+/** Returns the number of terminal columns that the text occupies. */
 export const textWidth = (text: string): number => stringWidth(text)
 
 const segmenter = new Intl.Segmenter()
 
-/** The segmenter's time grows with the square of the text's length, so it gets chunks. */
+/**
+ * The segmenter takes time quadratic in the length of its input, so text is segmented in chunks of
+ * this length.
+ */
 const chunkLength = 512
 
 /** Yields the grapheme clusters: an emoji sequence, or a letter with its accents, stays whole. */
@@ -41,12 +46,12 @@ function* wrappedLines(text: string, maxWidth: number): Generator<string> {
   yield line
 }
 
-/** The text in lines that are no wider; nothing is lost. */
+/** Wraps text into lines of at most `maxWidth` columns, without dropping any characters. */
 export const wrapText = (text: string, maxWidth: number): string[] => [
   ...wrappedLines(text, maxWidth),
 ]
 
-/** The text, cut off where it is too wide. */
+/** Truncates text that is wider than `maxWidth` columns, ending it with an ellipsis. */
 export function truncateText(text: string, maxWidth: number): string {
   const [firstLine] = wrappedLines(text, maxWidth)
   if (firstLine === text && textWidth(text) <= maxWidth) return text

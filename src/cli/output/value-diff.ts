@@ -1,5 +1,5 @@
-// value-diff.ts: how two values differ, as lines for a person: text as a unified diff, objects
-// field by field, anything else by its size.
+// This module describes the difference between two values in human-readable lines. Text is shown as
+// a unified diff, objects are compared field by field, and binary data is described by its size.
 //
 //     -replicas: 1            ~ spec.replicas: 1 -> 3
 //     +replicas: 3            + spec.paused: true
@@ -9,23 +9,29 @@ import { escapeControls, truncateCell } from './display-text.js'
 import { humanSize } from './numbers.js'
 import { type Decode, formatJson, isList, type Value } from './value.js'
 
-/** A key with its value before and after; undefined: there was none, or there is none any more. */
+/**
+ * A key with its value before and after a change. `before` is undefined if the key was created, and
+ * `after` if it was deleted.
+ */
 export interface ValueChange {
   key: Uint8Array
   before: Uint8Array | undefined
   after: Uint8Array | undefined
 }
 
-/** Lines without line feeds, each fit for a terminal. */
+/** Returns the lines of a diff, without newlines and escaped for display in a terminal. */
 export type ValueDiff = (versions: ValueChange) => readonly string[]
 
-/** Lines around a change that are the same on both sides. */
+/** The number of unchanged lines shown around each change. */
 const contextLines = 3
 
-/** The time to find the shortest diff grows with the square of it. */
+/** The limit on the edit distance, because finding the shortest diff takes time quadratic in it. */
 const maxEdits = 1000
 
-/** Loads what compares texts. `decode` says what a value holds: objects are compared by field. */
+/**
+ * Loads the diff library and returns a `ValueDiff`. Values that `decode` turns into objects are
+ * compared field by field.
+ */
 export async function newValueDiff({
   decode,
 }: {
@@ -33,7 +39,8 @@ export async function newValueDiff({
 } = {}): Promise<ValueDiff> {
   const { structuredPatch } = await import('diff')
   const diffText = (before: string, after: string): string[] => {
-    // Values mostly end without a line feed. That is only worth a line when one of them has it.
+    // Most values have no trailing newline, so its absence is reported only if the other value has
+    // one.
     const hasSameEnding =
       before === '' || after === '' || endsWithNewline(before) === endsWithNewline(after)
     const [oldValue, newValue] = hasSameEnding
@@ -81,7 +88,9 @@ const markLines = (mark: string, text: string): string[] =>
     .slice(0, -1)
     .map((line) => `${mark}${line}`)
 
-/** Undefined for bytes that are no text. What is not there is an empty one. */
+/**
+ * Returns a value as text, or undefined if it is binary. A missing value is treated as empty text.
+ */
 function asText(value: Value): string | undefined {
   if (value === undefined) return ''
   if (!(value instanceof Uint8Array)) return typeof value === 'string' ? value : formatJson(value)
@@ -90,19 +99,25 @@ function asText(value: Value): string | undefined {
 
 const emptyValue = Buffer.alloc(0)
 
-/** What is shown of a line is in as many bytes. */
+/**
+ * The number of bytes of a long line that are decoded, which is enough for the part that is
+ * displayed.
+ */
 const maxDecodedLineBytes = 64 * 1024
 
 const isSingleLineText = (value: Value): value is Uint8Array =>
   value instanceof Uint8Array && !value.includes(0) && !value.includes(0x0a) && isUtf8(value)
 
-/** Values may be a megabyte on one line: no string is made of all of that. */
+/**
+ * Formats the start of a long line. A value may be a megabyte on one line, so it is not converted
+ * to a string in full.
+ */
 function formatLongLine(mark: string | undefined, value: Uint8Array): string {
   const text = bufferView(value.subarray(0, maxDecodedLineBytes)).toString()
   return truncateCell(escapeControls(`${mark}${text}`), 1 + utf16Length(value))
 }
 
-/** The length that this UTF-8 would have as a string. */
+/** Returns the length that these UTF-8 bytes would have as a JavaScript string. */
 function utf16Length(value: Uint8Array): number {
   if (isAscii(value)) return value.length
   let length = 0

@@ -1,10 +1,13 @@
-// value.ts: what a column can say, and how programs read it: jsonl, json, yaml.
+// This module defines `Value`, the data that a column can hold, and its encoding in the
+// machine-readable formats jsonl, json and yaml.
 //
-// Bytes that are valid UTF-8 are a string. Others are base64, in a field whose name says so:
+// Bytes that are valid UTF-8 become a string. Other bytes become base64, in a field whose name has
+// the suffix Base64:
 //
 //     { "key": "a", "valueBase64": "/w==" }
 //
-// A program that reads `value` so never takes base64 for text. A list is text or base64 as a whole.
+// A program that reads `value` therefore never mistakes base64 for text. A list is encoded entirely
+// as text or entirely as base64.
 import { isUtf8 } from 'node:buffer'
 import { bufferView } from '../../protocol/etcd/quote.js'
 
@@ -14,27 +17,33 @@ export type Value =
   | bigint
   | boolean
   | null
-  /** A key or a value: each format decides how to write what is not text. */
+  /** A key or a stored value. Each format decides how to write bytes that are not text. */
   | Uint8Array
-  /** Nothing to say: the field is left out, the cell is empty. */
+  /** No value: the field is omitted, or the cell is empty. */
   | undefined
   | readonly Value[]
   | { readonly [name: string]: Value }
 
-/** What a stored value says: an object, a text. Undefined: it says nothing but its bytes. */
+/** Decodes a stored value to an object or a string. Returns undefined if it has no decoded form. */
 export type Decode = (value: Uint8Array, key: Uint8Array) => Value
 
-/** A 64-bit number of a message, which has it as text: exact, whatever its size. */
+/**
+ * Converts a 64-bit decimal string from a protobuf message to a number, or to a bigint if a number
+ * might lose precision.
+ */
 export const parseInteger = (text: string): number | bigint =>
   text.length <= maxExactDigits ? Number(text) : BigInt(text)
 
-/** A double holds every integer of as many digits. */
+/** A double represents every integer with this many digits exactly. */
 const maxExactDigits = 15
 
-/** Array.isArray does not narrow lists that are read only. */
+/** A type guard for lists, needed because `Array.isArray()` does not narrow readonly arrays. */
 export const isList = (value: Value): value is readonly Value[] => Array.isArray(value)
 
-/** The name that a field gets, and its value without bytes. */
+/**
+ * Converts the bytes in a field to UTF-8 or base64 strings. Returns the field's name, with the
+ * suffix Base64 if necessary, and its converted value.
+ */
 export function encodeField(name: string, value: Value): readonly [name: string, value: Value] {
   const isText = isList(value) ? value.every(isTextSafe) : isTextSafe(value)
   const encoding = isText ? 'utf8' : 'base64'
@@ -49,7 +58,10 @@ const isTextSafe = (value: Value): boolean => !(value instanceof Uint8Array) || 
 const bytesToString = (value: Value, encoding: 'utf8' | 'base64'): Value =>
   value instanceof Uint8Array ? bufferView(value).toString(encoding) : value
 
-/** JSON on one line, whatever a reader takes for the end of a line. */
+/**
+ * Formats a value as JSON on one line, escaping every character that a reader might treat as a line
+ * break.
+ */
 export function formatJson(value: Value): string {
   if (typeof value === 'string') return jsonString(value)
   if (value === undefined || value === null) return 'null'
@@ -64,7 +76,10 @@ export function formatJson(value: Value): string {
   return `{${members.join(',')}}`
 }
 
-/** JSON.stringify leaves these as they are. A terminal acts on them, or a reader of lines does. */
+/**
+ * Matches characters that `JSON.stringify()` does not escape, but that terminals or line-based
+ * readers interpret.
+ */
 const unsafeCharacterPattern =
   /[\x7f-\x9f\u061c\u200e\u200f\u2028-\u202e\u2066-\u2069\ufeff\ufffe\uffff]/
 
@@ -78,7 +93,10 @@ function jsonString(value: string): string {
 const unicodeEscape = (character: string): string =>
   `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`
 
-/** Whether the bytes are themselves between quotes: ASCII without quotes, backslashes, controls. */
+/**
+ * Returns whether the bytes can be put between quotes without escaping: printable ASCII without
+ * quotes or backslashes.
+ */
 export function needsNoEscaping(bytes: Uint8Array): boolean {
   for (let i = 0; i < bytes.length; i++) {
     const byte = bytes[i] ?? 0

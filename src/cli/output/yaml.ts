@@ -1,16 +1,17 @@
-// yaml.ts: rows as YAML: one sequence, in which each row is a mapping. The layout is kubectl's.
+// This module implements the yaml format: one sequence in which each row is a mapping, laid out as
+// kubectl does.
 //
 //     - key: /app/config
 //       value: |
 //         debug: true
 //       modRevision: 12
 //
-// Written here, because the library takes a hundred times as long for a row, and leaves texts such
-// as `=` and `0o7` unquoted, which readers of YAML 1.1 do not take for texts.
+// It does not use the YAML library, which takes a hundred times as long per row and does not quote
+// strings such as `=` and `0o7`, which YAML 1.1 parsers do not read as strings.
 import type { RowFormat } from './result.js'
 import { encodeField, formatJson, isList, type Value } from './value.js'
 
-/** One value as a document. */
+/** Formats one value as a YAML document. */
 export const formatYaml = (value: Value): string => formatItem(value, '')
 
 export const newYaml = (): RowFormat => (columns) => {
@@ -29,7 +30,10 @@ export const newYaml = (): RowFormat => (columns) => {
 
 const indentStep = '  '
 
-/** `name: value`, whose further lines have this indent or a deeper one; nothing without a value. */
+/**
+ * Formats `name: value`, with continuation lines indented by at least `indent`. Returns an empty
+ * string if the value is undefined.
+ */
 function formatField(name: string, value: Value, indent: string): string {
   if (value === undefined) return ''
   const [encodedName, encoded] = encodeField(name, value)
@@ -44,7 +48,10 @@ function formatFieldValue(value: Value, indent: string): string {
   return text === '{}\n' ? ` ${text}` : `\n${indent}${indentStep}${text}`
 }
 
-/** What stands behind `- `, where an object begins with its first field. */
+/**
+ * Formats a value as it appears after `- `, where a mapping starts with its first field on the same
+ * line.
+ */
 function formatItem(value: Value, indent: string): string {
   if (typeof value !== 'object' || value === null) return `${formatScalar(value, indent)}\n`
   if (value instanceof Uint8Array) return formatItem(encodeField('', value)[1], indent)
@@ -59,11 +66,14 @@ function formatItem(value: Value, indent: string): string {
 function formatScalar(value: Value, indent: string): string {
   if (typeof value === 'string')
     return canUseBlockScalar(value) ? formatBlockScalar(value, indent) : formatString(value)
-  // YAML 1.1 knows no exponent without a point: 1e+21 would be a text.
+  // YAML 1.1 requires a decimal point before an exponent, so 1e+21 would be read as a string.
   return typeof value === 'number' ? String(value).replace(/^(-?\d+)e/, '$1.0e') : formatJson(value)
 }
 
-/** Cannot be taken for anything but a text: it begins with a letter, and no mark ends it. */
+/**
+ * Matches a string that is safe without quotes: it starts with a letter, underscore or slash, and
+ * does not end with a colon or space.
+ */
 const plainScalarPattern = /^[A-Za-z_/](?:[\w./@%+=~,-]|[: ](?=[\w/]))*$/
 
 const reservedWordPattern = /^(?:y|n|yes|no|on|off|true|false|null)$/i
@@ -71,7 +81,7 @@ const reservedWordPattern = /^(?:y|n|yes|no|on|off|true|false|null)$/i
 const formatString = (text: string): string =>
   plainScalarPattern.test(text) && !reservedWordPattern.test(text) ? text : formatJson(text)
 
-/** Several lines that a person can read as they are. */
+/** Returns whether the text has several lines and can be written as a literal block scalar. */
 const canUseBlockScalar = (text: string): boolean =>
   text.includes('\n') && !/^\s|\n[ \t]+$/.test(text) && !blockUnsafePattern.test(text)
 
@@ -79,7 +89,10 @@ const blockUnsafePattern =
   // biome-ignore lint/suspicious/noControlCharactersInRegex: control characters are what is sought.
   /[\0-\x08\x0b-\x1f\x7f-\x9f\u061c\u200e\u200f\u2028-\u202e\u2066-\u2069\ufeff\ufffe\uffff]/
 
-/** The sign says what becomes of the line feeds at the end: one, none or all are kept. */
+/**
+ * Formats a literal block scalar. Its chomping indicator specifies whether one trailing newline is
+ * kept, none (-) or all (+).
+ */
 function formatBlockScalar(text: string, indent: string): string {
   const chompingIndicator = text.endsWith('\n\n') ? '+' : text.endsWith('\n') ? '' : '-'
   const lines = text.replace(/\n$/, '').split('\n')

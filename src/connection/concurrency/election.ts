@@ -1,5 +1,6 @@
-// election.ts: who leads, among the sessions that stand for a name: the one whose key is oldest.
-// The key's value is what the leader has to say, its proposal. Key layout of Go's clients.
+// This module implements leader election with the same key layout as etcd's Go client. Among the
+// sessions that campaign for a name, the one with the oldest key is the leader. The value of that
+// key is the leader's proposal.
 import { Event_EventType, type KeyValue } from '../../protocol/etcd/gen/kv.js'
 import {
   RangeResponse,
@@ -26,11 +27,11 @@ type ElectionConnection = Pick<Connection, 'kv' | 'watch'>
 export interface Candidacy {
   readonly key: Buffer
   /**
-   * Resolves when this session leads. Throws an EtcdError when its key is gone, a ContextError when
-   * the signal is aborted.
+   * Resolves when this session is the leader. Throws an EtcdError if its key is deleted, and a
+   * ContextError if the signal is aborted.
    */
   campaign(proposal: Buffer, signal: AbortSignal): Promise<void>
-  /** Gives the place back, as leader or before; nothing when there is none. */
+  /** Gives up the leadership or the candidacy. Does nothing if there is neither. */
   resign(options?: CallOptions): Promise<void>
 }
 
@@ -53,8 +54,8 @@ export function createCandidacy(
 const keyDeletedMessage = 'election: the key of this candidate is gone'
 
 /**
- * The leader, then every other leader and every other proposal, each as an answer with one key.
- * Ends when the signal is aborted; throws what makes a read or a watch fail.
+ * Yields the current leader and then every new leader or proposal, each as a response with one key.
+ * Ends when the signal is aborted, and throws if a read or watch fails.
  */
 export async function* observeLeaders(
   connection: ElectionConnection,
@@ -83,13 +84,16 @@ interface LeaderState {
 const toRangeResponse = ({ header, kv }: LeaderState): RangeResponse =>
   RangeResponse.fromPartial({ header, kvs: [kv] })
 
-/** An event as an answer that was given when it happened. */
+/** Pairs an event's key-value with a header that has the revision of the event. */
 const stateFromEvent = (header: ResponseHeader | undefined, kv: KeyValue): LeaderState => ({
   header: header && { ...header, revision: kv.mod_revision },
   kv,
 })
 
-/** The first key that appears below the prefix; undefined when the watch ends before. */
+/**
+ * Waits for the first key to be written under the prefix. Returns undefined if the watch ends
+ * first.
+ */
 async function waitForFirstKey(
   { watch }: ElectionConnection,
   { prefix, header }: { prefix: Buffer; header: ResponseHeader | undefined },
@@ -104,7 +108,7 @@ async function waitForFirstKey(
   return undefined
 }
 
-/** What else the leader proposes, until its key is gone. */
+/** Yields the leader's further proposals until its key is deleted. */
 async function* watchProposals(
   { watch }: ElectionConnection,
   { header, kv: { key } }: LeaderState,
@@ -120,7 +124,10 @@ async function* watchProposals(
   }
 }
 
-/** A watch whose past was compacted meanwhile just ends: the caller looks again. */
+/**
+ * Throws if the watch was canceled, except by a compaction, after which the caller reads the state
+ * again.
+ */
 function throwIfCanceled(response: WatchResponse): void {
   if (response.canceled && response.compact_revision === '0')
     throw new Error(cancelReason(response))

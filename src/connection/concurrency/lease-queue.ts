@@ -1,12 +1,13 @@
-// lease-queue.ts: who comes first. Everybody puts a key of his own below a common name, bound to
-// his lease; the order of creation is the order of the queue, and the key that is oldest is first.
+// This module implements the queue behind locks and elections. Each client writes its own key under
+// a common name, attached to its lease. The queue is ordered by creation revision, so the oldest
+// key is first.
 //
 //     NAME/694d81417acd4a0b   created at revision 7     first
-//     NAME/694d81417acd4a12   created at revision 9     waits until the one before is gone
+//     NAME/694d81417acd4a12   created at revision 9     waits until the previous key is deleted
 //
-// The layout is that of Go's clients, to the letter: their locks and elections wait for ours, and
-// ours for theirs. Everybody waits for the key just before his own only, so that an end wakes one
-// client and not all of them.
+// The layout is exactly that of etcd's Go client, so its locks and elections interoperate with
+// these. Each client watches only the key directly before its own, so that a release wakes one
+// client instead of all.
 import { Event_EventType } from '../../protocol/etcd/gen/kv.js'
 import type { RangeRequest, RangeResponse, ResponseHeader } from '../../protocol/etcd/gen/rpc.js'
 import type { CallOptions } from '../calls.js'
@@ -17,11 +18,11 @@ import type { Session } from './session.js'
 
 export interface QueueEntry {
   readonly key: Buffer
-  /** At which the key was created: the smaller, the earlier. */
+  /** The creation revision of the key, which determines its position. */
   readonly revision: bigint
-  /** The answer that gave the place. */
+  /** The header of the response that established this entry. */
   readonly header: ResponseHeader | undefined
-  /** Nobody stood there before. */
+  /** Whether no older key is in the queue. */
   readonly isFirst: boolean
 }
 
@@ -30,10 +31,11 @@ type Header = ResponseHeader | undefined
 
 export const queuePrefix = (name: Buffer): Buffer => Buffer.concat([name, Buffer.from('/')])
 
-/** The key of a session; the lease in hexadecimal. */
+/** Returns a session's key in the queue: the name followed by the lease ID in hexadecimal. */
 export const queueKey = (name: Buffer, { leaseId }: Session): Buffer =>
   Buffer.concat([queuePrefix(name), Buffer.from(BigInt(leaseId).toString(16))])
 
+/** Returns the request for the oldest key under a prefix. */
 export const oldestKeyRequest = (prefix: Buffer): Partial<RangeRequest> => ({
   ...prefixRange(prefix),
   sort_target: 2,
@@ -41,7 +43,7 @@ export const oldestKeyRequest = (prefix: Buffer): Partial<RangeRequest> => ({
   limit: '1',
 })
 
-/** Joins the queue; a session that stands in it already keeps its place. */
+/** Joins the queue. A session that is already in it keeps its position. */
 export async function joinQueue(
   { kv }: QueueConnection,
   { name, session, value }: { name: Buffer; session: Session; value: Buffer },
@@ -55,7 +57,7 @@ export async function joinQueue(
       success: [{ request_put: { key, value, lease: session.leaseId } }, readOldest],
       failure: [{ request_range: { key } }, readOldest],
     },
-    // Done twice it finds the place that is there.
+    // The transaction is idempotent: a repeat finds the existing key.
     { ...options, isRepeatable: true },
   )
   const [existing, oldest] = responses.map(({ response_range }) => response_range?.kvs[0])
@@ -66,8 +68,9 @@ export async function joinQueue(
 }
 
 /**
- * Resolves when the session stands first, with its place and the answer that proves it; undefined:
- * its key is gone, by the end of its lease or by somebody's hand, and others may stand there.
+ * Joins the queue and resolves when the session is first, with the header of the response that
+ * confirmed it. Resolves with undefined if its key was deleted, by the end of its lease or by
+ * another client.
  */
 export async function joinAndWait(
   connection: QueueConnection,
@@ -79,23 +82,26 @@ export async function joinAndWait(
   if (entry.isFirst) return session.lost.aborted ? undefined : entry
   const { key, revision } = entry
   await waitUntilFirst(connection, { name, revision }, signal)
-  // The wait may have been longer than the own lease.
+  // Check our key again, because the lease may have expired during the wait.
   const { kvs, header } = await connection.kv.range({ key }, { signal })
   const isStillQueued = kvs[0]?.create_revision === String(revision) && !session.lost.aborted
   return isStillQueued ? { ...entry, header, isFirst: true } : undefined
 }
 
-/** Gives the place back; nothing when there is none. */
+/** Leaves the queue. Does nothing if the key does not exist. */
 export async function leaveQueue(
   { kv }: Pick<Connection, 'kv'>,
   key: Buffer,
   options?: CallOptions,
 ): Promise<void> {
-  // The lease is in the key's name: nobody else's key can be meant.
+  // Repeating this is safe: the key contains the lease ID, so it cannot belong to another client.
   await kv.deleteRange({ key }, { ...options, isRepeatable: true })
 }
 
-/** Resolves when all who came before are gone. Throws a ContextError when the signal is aborted. */
+/**
+ * Resolves when all keys created before `revision` have been deleted. Throws a ContextError if the
+ * signal is aborted.
+ */
 export async function waitUntilFirst(
   connection: QueueConnection,
   { name, revision }: { name: Buffer; revision: bigint },
@@ -124,7 +130,7 @@ function fetchPredecessor(
   return kv.range(request, { signal })
 }
 
-/** Resolves when the key, seen at the header's revision, may be gone. */
+/** Resolves when the key, which existed at the header's revision, may have been deleted. */
 async function waitForDeletion(
   { watch }: QueueConnection,
   key: Buffer,
@@ -135,28 +141,30 @@ async function waitForDeletion(
   for await (const response of watch(create, { signal, waitsForLeader: true })) {
     if (response.events.some(({ type }) => type === Event_EventType.DELETE)) return
     if (!response.canceled) continue
-    // What happened meanwhile is forgotten already: the caller looks again.
+    // The events have been compacted, so the caller must read the queue again.
     if (response.compact_revision !== '0') return
     throw new Error(cancelReason(response))
   }
   throw new ContextError('canceled')
 }
 
-/** The first revision that the answer does not know of. */
+/** Returns the revision that follows the one in a response header. */
 export const nextRevision = (header: Header): string => String(BigInt(header?.revision ?? '0') + 1n)
 
-/** The lease, and with it the lock, is gone. The text is Go's. */
+/**
+ * Thrown when the lease, and with it the lock, has been lost. The message is that of the Go client.
+ */
 class SessionLost extends Error {
   override readonly name = 'SessionLost'
 }
 
-/** A lock that one session at a time holds, for as long as its key lives. */
+/** A lock that one session at a time holds, for as long as its key exists. */
 export interface Mutex {
   readonly key: Buffer
   /**
-   * Resolves when the lock is held, with the header of the answer that proves it. Throws
-   * SessionLost when the session ends first, a ContextError when the signal is aborted. The key
-   * may stand even so: unlock() takes it back.
+   * Resolves when the lock is held, with the header of the response that confirmed it. Throws
+   * SessionLost if the session ends first, and a ContextError if the signal is aborted. The key may
+   * remain after a failure; `unlock()` removes it.
    */
   lock(signal: AbortSignal): Promise<ResponseHeader | undefined>
   unlock(options?: CallOptions): Promise<void>

@@ -1,10 +1,10 @@
-// registration.ts: a key that is there for as long as this program lives: a worker that others
-// find, a mark that something runs. It hangs on a lease. When an outage outlasts the lease, or
-// somebody deletes the key, it is written again. Whoever writes the same key later has it; it is
-// ours again when that one is gone:
+// This module keeps a key in etcd for as long as the program runs, for example so that others can
+// discover a worker. The key is attached to a lease. If an outage outlasts the lease or the key is
+// deleted, it is written again. If another client overwrites the key, that client owns it until its
+// key is deleted:
 //
-//     ours ──► lease lost, key deleted ──► written again as soon as etcd answers
-//       └────► written by somebody else ──► not there, until that key is gone
+//     owned ──► lease lost or key deleted ──► written again as soon as etcd responds
+//       └─────► overwritten by another client ──► not registered until that key is deleted
 import { Event_EventType, type KeyValue } from '../../protocol/etcd/gen/kv.js'
 import { quoteGoString } from '../../protocol/etcd/quote.js'
 import { RpcError, Status } from '../../protocol/grpc/status.js'
@@ -16,34 +16,34 @@ import { pause } from '../retry.js'
 import { nextRevision } from './lease-queue.js'
 import { openSession, revokeLease, type Session } from './session.js'
 
-/** Between attempts to write it again. */
+/** The delay between attempts to write the key again. */
 const retryDelayMs = 500
 
-/** How long each of them may take. */
+/** The timeout of each attempt. */
 const attemptTimeoutMs = 5000
 
 interface RegistrationOptions {
   key: Buffer
   value: Buffer
   ttlSeconds: number
-  /** Refuses a key that exists, instead of taking it over. */
+  /** Fails if the key exists, instead of overwriting it. */
   isNew?: boolean
-  /** Of the first writing. */
+  /** The call options for the initial write. */
   call?: CallOptions
-  /** Called whenever the key goes, or is there again. */
+  /** Called whenever the key is lost or restored. */
   onChange?(isThere: boolean): void
 }
 
 export interface Registration {
-  /** Whether the key is there, with our value, as far as is known. */
+  /** Whether the key exists with this registration's value, as far as is known. */
   readonly isThere: boolean
-  /** Writes another value, now or when the key is written again. */
+  /** Updates the value: immediately, or when the key is next written if it is currently lost. */
   set(value: Buffer, call?: CallOptions): Promise<void>
-  /** Deletes the key; with an etcd that is away it goes when its lease has run out. */
+  /** Deletes the key. If etcd is unreachable, the key is deleted when its lease expires. */
   end(call?: CallOptions): Promise<void>
 }
 
-/** A key that was to be new exists. Nothing was written. */
+/** Thrown when `isNew` is set and the key exists. Nothing was written. */
 class KeyExistsError extends Error {
   override readonly name = 'KeyExistsError'
   readonly exitCode = 7
@@ -51,7 +51,7 @@ class KeyExistsError extends Error {
 
 type RegistrationConnection = Pick<Connection, 'kv' | 'watch' | 'lease' | 'keepAlive' | 'clock'>
 
-/** Resolves when the key is there; throws when that fails. */
+/** Writes the key and starts maintaining it. Throws if the initial write fails. */
 export async function register(
   connection: RegistrationConnection,
   { call = {}, ...options }: RegistrationOptions,
@@ -85,7 +85,7 @@ class KeyRegistration implements Registration {
     const { key, isNew = false } = this.#options
     const { leaseId: lease } = session
     const newValue = { value: this.#value, lease }
-    // Whoever comes last has the key: a program that was started again need not wait for itself.
+    // The last writer wins, so that a restarted program need not wait for its old lease to expire.
     const computeValue = (stored: KeyValue | undefined) =>
       isNew && stored !== undefined && stored.lease !== lease ? undefined : newValue
     try {
@@ -108,7 +108,7 @@ class KeyRegistration implements Registration {
     const session = this.#session
     if (session === undefined || !this.isThere) return
     const { leaseId: lease } = session
-    // Only our own key: another one may have come meanwhile.
+    // Update only our own key, because another client may have overwritten it.
     const computeValue = (stored: KeyValue | undefined) =>
       stored?.lease === lease ? { value: this.#value, lease } : undefined
     const write = { key: this.#options.key, computeValue, isRepeatable: true }
@@ -135,7 +135,10 @@ class KeyRegistration implements Registration {
     await revokeLease(this.#connection, session.leaseId, call)
   }
 
-  /** Writes it if it is not there, or still there from a lease that we gave up. */
+  /**
+   * Writes the key if it is missing or still attached to our previous lease. Returns the revision
+   * to watch from.
+   */
   async #restoreKey(
     session: Session,
     { previousLeaseId, call }: { previousLeaseId: string; call: CallOptions },
@@ -152,7 +155,7 @@ class KeyRegistration implements Registration {
     const write = { key: this.#options.key, computeValue, isRepeatable: true }
     const { header } = await compareAndSwap(this.#connection, write, call)
     if (!isOwnedByOther) this.#setRegistered(true)
-    // It may have been set meanwhile.
+    // `set` may have been called during the write.
     if (value !== this.#value) await this.set(this.#value, call)
     return nextRevision(header)
   }
@@ -163,7 +166,7 @@ class KeyRegistration implements Registration {
     this.#options.onChange?.(isThere)
   }
 
-  /** Until end(), or until the connection is closed. */
+  /** Restores the key whenever it is lost, until `end()` is called or the connection is closed. */
   async #maintain(session: Session, fromRevision: string): Promise<void> {
     const { signal } = this.#abortController
     for (let previousLeaseId = session.leaseId; !signal.aborted; ) {
@@ -175,14 +178,14 @@ class KeyRegistration implements Registration {
         previousLeaseId = session.leaseId
       } catch (error) {
         if (isCanceled(error)) return
-        // etcd is away: the next attempt may find it.
+        // etcd is unreachable, so wait and retry.
         await pause(this.#connection, retryDelayMs, { signal }).catch(() => {})
         fromRevision = '0'
       }
     }
   }
 
-  /** Resolves when the key may be gone: by a deletion, or with the lease. */
+  /** Resolves when the key may have been deleted, directly or with its lease. */
   async #waitUntilLost({ lost, leaseId }: Session, fromRevision: string): Promise<void> {
     if (fromRevision === '0') return
     const signal = AbortSignal.any([this.#abortController.signal, lost])
@@ -191,7 +194,7 @@ class KeyRegistration implements Registration {
     for await (const response of this.#connection.watch(create, { signal, waitsForLeader: true })) {
       const last = response.events.at(-1)
       if (last?.type === Event_EventType.DELETE) break
-      // Refused, or what happened was compacted: it is looked at again, but not in a hurry.
+      // The watch was rejected or compacted, so check the key again after a delay.
       if (response.canceled)
         return pause(this.#connection, retryDelayMs, { signal }).catch(() => {})
       if (last !== undefined) this.#setRegistered(last.kv?.lease === leaseId)
@@ -200,7 +203,10 @@ class KeyRegistration implements Registration {
   }
 }
 
-/** The connection is closed, or the registration is over: nothing will ever come of it. */
+/**
+ * Returns whether the connection was closed or the registration has ended, so that a retry is
+ * pointless.
+ */
 const isCanceled = (error: unknown): boolean =>
   error instanceof ContextError
     ? error.code === 'canceled'

@@ -1,5 +1,6 @@
-// session.ts: a lease that is kept alive while somebody works under it. Keys that carry the lease
-// go when the session is lost, so what they stand for (a lock, leadership) passes on by itself.
+// A `Session` is a lease that is kept alive while a client works under it. Keys attached to the
+// lease are deleted when the session is lost, so a lock or leadership that they represent passes to
+// the next client automatically.
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import type { CallOptions } from '../calls.js'
 import type { Connection } from '../connection.js'
@@ -8,20 +9,21 @@ import { LeaseExpiry, readClocks, withUpdateOnRead } from '../lease-expiry.js'
 export interface Session {
   readonly leaseId: string
   /**
-   * Aborted when the lease may have ended, with an EtcdError. Whoever acts under it must stop then.
-   * `aborted` is true at that moment, even if no timer has run yet, as after a pause of the
-   * process.
+   * Aborted with an EtcdError when the lease may have expired; all work under it must then stop.
+   * `aborted` is accurate even before any timer has run, for example after the process was
+   * suspended.
    */
   readonly lost: AbortSignal
-  /** No more renewals. The lease stays until its TTL is over, as with Go's clients. */
+  /** Stops renewing the lease. As in the Go client, it remains until its TTL expires. */
   close(): Promise<void>
-  /** The same from one moment to the next, and nobody may rely on it any more: it is lost. */
+  /** Stops renewing immediately and marks the session as lost. */
   abandon(): void
 }
 
-/** What Go's clients take where no TTL makes sense. */
+/** The default session TTL of etcd's Go client. */
 export const defaultSessionTtlSeconds = 60
 
+/** Grants a lease and starts keeping it alive. */
 export async function openSession(
   { lease, keepAlive, clock }: Pick<Connection, 'lease' | 'keepAlive' | 'clock'>,
   ttlSeconds: number,
@@ -40,10 +42,10 @@ export async function openSession(
     const options = { signal: closed.signal, ttlSeconds: Number(TTL), life: expiry }
     try {
       for await (const _renewal of keepAlive(leaseId, options)) {
-        // Every answer is as good as the other.
+        // The responses are not needed, because `keepAlive` extends `expiry` itself.
       }
     } catch {
-      // Why does not matter: a lease that is not renewed is as good as lost.
+      // The reason does not matter: a lease that is not renewed counts as lost.
     }
     expiry.end()
   }
@@ -61,8 +63,8 @@ export async function openSession(
 }
 
 /**
- * Ends a lease, and its keys with it. One that is gone is fine: when a member dies, the call is
- * repeated, and the first one may have been done.
+ * Revokes a lease, which deletes its keys. A missing lease is not an error, because the call may be
+ * retried after an attempt that succeeded.
  */
 export async function revokeLease(
   { lease }: Pick<Connection, 'lease'>,

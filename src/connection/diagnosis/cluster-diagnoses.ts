@@ -1,5 +1,6 @@
-// cluster-diagnoses.ts: what can be wrong once a server is reached: users, members, the database,
-// clocks. How the texts are filled in is in diagnosis.ts.
+// This table lists the problems that can occur after a server has been reached: with users,
+// members, the database and clocks. Each entry has a cause and a remedy, whose `{name}`
+// placeholders are filled in by `diagnose`.
 import { atStep, permanent, transient, warning } from './diagnosis-entry.js'
 
 export const clusterDiagnoses = {

@@ -1,11 +1,12 @@
-// majority.ts: what the answers of the members say about their cluster: who is healthy, which
-// alarms there are, whether it can decide, and how many more failures it stands. Pure.
+// This module interprets the status responses of a cluster's members: which members are healthy,
+// which alarms are raised, whether there is a quorum, and how many more failures the cluster
+// tolerates. It does no I/O.
 import type { Member } from '../../protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { type EndpointView, hasNoId, type MemberView } from './cluster-view.js'
 import type { Observation } from './diagnosis.js'
 
-/** So many votes make a decision. */
+/** Returns the number of votes needed for a quorum. */
 export const quorumSize = (voterCount: number): number => Math.floor(voterCount / 2) + 1
 
 export const isVoter = ({ member }: Pick<MemberView, 'member'>): boolean => !member.isLearner
@@ -17,7 +18,7 @@ const [diskFull, memoryFull] = (['diskFull', 'memoryFull'] as const).map(
   (code) => new EtcdError(code).message,
 )
 
-/** What a member that answers says is wrong with it. */
+/** Returns the problem that a responding member reports about itself, if any. */
 export function reportedProblem({
   result,
 }: MemberView): 'diskFull' | 'memoryFull' | 'noLeader' | undefined {
@@ -25,19 +26,22 @@ export function reportedProblem({
   const { errors, leader, header } = result.status
   if (errors.includes(diskFull ?? '')) return 'diskFull'
   if (errors.includes(memoryFull ?? '')) return 'memoryFull'
-  // Kine is no member of raft, and has none.
+  // Kine (the etcd substitute of k3s) is not a Raft member and never has a leader.
   const isMember = header?.member_id !== '0'
   return leader === '0' && isMember ? 'noLeader' : undefined
 }
 
-/** Whoever has no ID is named by whoever has no leader. */
+/** Excludes members without a leader, whose leader ID of 0 would match a member without an ID. */
 export const isLeader = (view: MemberView): boolean =>
   view.result?.status.leader === view.member.ID && reportedProblem(view) !== 'noLeader'
 
-/** As members write an alarm into the errors of their status. */
+/** Matches an alarm in the `errors` of a status response. */
 const alarmPattern = /^memberID:(\d+)\s+alarm:(\w+)/
 
-/** Every member knows the alarms of all of them. */
+/**
+ * Returns the alarms of one member. All views are searched, because every member reports the alarms
+ * of all.
+ */
 export function alarmsOf({ ID }: Member, views: readonly MemberView[]): readonly string[] {
   const errors = views.flatMap(({ result }) => result?.status.errors ?? [])
   const alarms = errors.flatMap((error) => {
@@ -48,9 +52,9 @@ export function alarmsOf({ ID }: Member, views: readonly MemberView[]): readonly
 }
 
 export interface HealthSummary {
-  /** `3 of 3 members healthy, tolerates 1 failure` */
+  /** A summary such as `3 of 3 members healthy, tolerates 1 failure`. */
   text: string
-  /** Every member is healthy, and there is no alarm. */
+  /** Whether every member is healthy and no alarm is raised. */
   isHealthy: boolean
 }
 
@@ -70,33 +74,38 @@ export function assessHealth(views: readonly MemberView[]): HealthSummary {
   }
 }
 
-/** By a proxy of etcd, or by kine, it is not. */
+/** Returns false for an etcd proxy or kine, which do not list the real members. */
 const listsRealMembers = (views: readonly MemberView[]): boolean =>
   views.length === 0 || !views.every(({ member }) => hasNoId(member))
 
 const unlistedMembersLabel = 'endpoints (which do not tell of members)'
 
-/** What the cluster stands, with so many healthy voters more than a majority. */
+/**
+ * Describes the fault tolerance of a cluster with `spareVoters` more healthy voters than a quorum
+ * needs.
+ */
 export function describeTolerance(spareVoters: number): string {
   if (spareVoters < 0) return 'no majority: the cluster takes no writes'
   if (spareVoters === 0) return 'tolerates no failure'
   return spareVoters === 1 ? 'tolerates 1 failure' : `tolerates ${spareVoters} failures`
 }
 
-/** Its name, or the URL at which others reach it while it has none. */
+/** Returns a member's name, or its peer URLs if it has no name yet. */
 const labelOf = ({ member: { name, peerURLs } }: MemberView): string => name || peerURLs.join(', ')
 
 interface QuorumState {
   readonly voterCount: number
   readonly respondingCount: number
-  /** How many more may fail before the cluster stops. */
+  /** The number of further members that may fail without losing the quorum. */
   readonly toleratedCount: number
-  /** The name of the member that leads. */
+  /** The name of the leader. */
   readonly leader: string | undefined
   readonly observations: readonly Observation[]
 }
 
-/** A member that is alone cannot do without its own. */
+/**
+ * Reports voters with a full disk. The cluster tolerates that only if it has more than two voters.
+ */
 const diagnoseFullDisks = (voters: readonly MemberView[]): readonly Observation[] =>
   voters
     .filter((view) => reportedProblem(view) === 'diskFull')
@@ -106,14 +115,14 @@ const diagnoseFullDisks = (voters: readonly MemberView[]): readonly Observation[
       ...(voters.length > 2 && { isTolerated: true }),
     }))
 
-/** Part of its quota up to which a database has room. */
+/** A database counts as having free space below this fraction of its quota. */
 const nearlyFullFraction = 0.95
 
-/** Why there is the alarm NOSPACE: what helps differs. */
+/** Determines why the NOSPACE alarm is raised, because each cause has a different remedy. */
 export function diagnoseNoSpaceAlarm(views: readonly MemberView[]): Observation {
   const full = views.find((view) => reportedProblem(view) === 'memoryFull')
   if (full !== undefined) return { symptom: 'memoryFull', facts: { member: labelOf(full) } }
-  // Servers tell their quota from 3.6 on.
+  // Servers report their quota from etcd 3.6 on.
   const hasFreeSpace = views.every(({ result }) => {
     const { dbSize = '0', dbSizeQuota = '0' } = result?.status ?? {}
     return Number(dbSize) < nearlyFullFraction * Number(dbSizeQuota)
@@ -121,7 +130,7 @@ export function diagnoseNoSpaceAlarm(views: readonly MemberView[]): Observation 
   return { symptom: hasFreeSpace && views.length > 0 ? 'alarmLeft' : 'noSpace', facts: {} }
 }
 
-/** Whether the members can decide, and have somebody to lead them. */
+/** Determines whether the members have a quorum and a leader. */
 export function assessQuorum(views: readonly MemberView[]): QuorumState {
   if (!listsRealMembers(views)) return quorumBehindProxy(views)
   const voters = views.filter(isVoter)
@@ -129,7 +138,8 @@ export function assessQuorum(views: readonly MemberView[]): QuorumState {
   const respondingCount = voters.length - unresponsive.length
   const spareVoters = respondingCount - quorumSize(voters.length)
   const leaderIds = new Set(views.map(({ result }) => result?.status.leader))
-  // One that has died is still named for a moment; one that is only closed to us leads.
+  // A dead leader is still reported for a moment, so it does not count. One that only this client
+  // cannot connect to does.
   const leader = views.find(
     ({ isResponding, reason, member }) =>
       leaderIds.has(member.ID) && (isResponding || reason !== undefined),
@@ -161,7 +171,10 @@ export function assessQuorum(views: readonly MemberView[]): QuorumState {
   }
 }
 
-/** A member of a new cluster lists nobody before it has a leader, the first one in term 2. */
+/**
+ * Reports members of a new cluster that have not met their peers. Such a member lists no members
+ * until the first leader is elected, in term 2.
+ */
 export const diagnoseUnformedCluster = (views: readonly EndpointView[]): readonly Observation[] =>
   views.flatMap(({ endpoint: where, result }) => {
     const { leader, raftTerm, header } = result?.status ?? {}
@@ -169,7 +182,9 @@ export const diagnoseUnformedCluster = (views: readonly EndpointView[]): readonl
     return isNew ? [{ symptom: 'neverMet', facts: { where } }] : []
   })
 
-/** Of members that are not told of, one answer tells that they agree. */
+/**
+ * When the real members are not listed, one healthy response shows that the cluster has a quorum.
+ */
 const quorumBehindProxy = (views: readonly MemberView[]): QuorumState => ({
   voterCount: 0,
   respondingCount: 0,

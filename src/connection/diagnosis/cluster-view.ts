@@ -1,6 +1,7 @@
-// cluster-view.ts: what the members of a cluster say of themselves, each asked by itself and all at
-// once, so that a dead one delays nothing but its own line. Also works where the members cannot
-// agree on anything: no question here needs a leader. What it all means is said in majority.ts.
+// This module collects the status of each member of a cluster. The members are queried separately
+// and concurrently, so a dead member delays only its own result. None of the requests needs a
+// leader, so this also works without a quorum. `assessHealth` and `assessQuorum` interpret the
+// results.
 
 import type { Clock } from '../../platform/clock.js'
 import type { Member, StatusResponse } from '../../protocol/etcd/gen/rpc.js'
@@ -10,44 +11,46 @@ import type { Connection, ConnectOptions } from '../connection.js'
 import { ContextError } from '../errors.js'
 import { diagnose, type Observation } from './diagnosis.js'
 
-/** A connection of its own, for what `changes` says. */
+/** Opens a separate connection with the given options overridden. */
 export type OpenConnection = (overrides: Partial<ConnectOptions>) => Promise<Connection>
 
 export interface StatusQueryDeps {
   readonly open: OpenConnection
   readonly clock: Clock
-  /** For each question, and for a login. */
+  /** The timeout of each request and of the login. */
   readonly timeoutMs: number
 }
 
 export interface StatusResult {
   readonly status: StatusResponse
-  /** Without the time of connecting. */
+  /** The round-trip time of the request, excluding the time to connect. */
   readonly roundTripMs: number
-  /** Where it came from: what else this member is asked goes there. */
+  /** The endpoint that responded. Further requests for this member should go there. */
   readonly endpoint: string
 }
 
+/** The result of querying one endpoint. */
 export interface EndpointView {
   readonly endpoint: string
-  /** Undefined: it did not answer, or did not want to; see `error`. */
+  /** Undefined if the endpoint did not respond or rejected the request; see `error`. */
   readonly result: StatusResult | undefined
   readonly error: unknown
-  /** As this endpoint knows them. */
+  /** The member list as this endpoint knows it. */
   readonly members: readonly Member[]
 }
 
+/** The result of querying one member through any of its endpoints. */
 export interface MemberView {
   readonly member: Member
-  /** Undefined when the member told nothing. */
+  /** Undefined if the member returned no status. */
   readonly result: StatusResult | undefined
-  /** Why it told nothing. */
+  /** The reason why the member returned no status. */
   readonly problem: string | undefined
-  /** It is there, be it with a refusal. */
+  /** Whether the member responded at all, even if only with an error. */
   readonly isResponding: boolean
-  /** The time was over before it told anything. */
+  /** Whether the request timed out. */
   readonly isTimedOut?: boolean
-  /** Why it told nothing, where that will be the same in a minute. */
+  /** The diagnosed reason for the missing status, if it is a permanent one. */
   readonly reason?: Observation | undefined
 }
 
@@ -59,8 +62,8 @@ export async function queryEndpoint(
     user: undefined,
     token: undefined,
   })
-  // While authentication is on, a status is for those who say who they are. They are asked to do so
-  // only then: without a leader nobody can log in.
+  // With authentication enabled, Status requires a user. Log in only in that case, because a login
+  // needs a leader.
   const needsUser =
     anonymousView.error instanceof EtcdError && anonymousView.error.code === 'userEmpty'
   return needsUser ? fetchEndpointStatus(endpoint, deps, {}) : anonymousView
@@ -75,7 +78,8 @@ async function fetchEndpointStatus(
   const callOptions = { deadlineMs: timeoutMs, signal: abortController.signal }
   let connection: Connection | undefined
   let membersPromise: Promise<readonly Member[]> | undefined
-  // A call waits for a server that is not there yet. Here that is the answer.
+  // A call normally waits for a server to come up. Here a closed port is itself the result, so stop
+  // waiting.
   const portCheckTimer = clock.every(portCheckIntervalMs, () => {
     if (isPortClosed(connection?.lastConnectError)) abortController.abort()
   })
@@ -87,7 +91,7 @@ async function fetchEndpointStatus(
       () => [],
     )
     const first = await maintenance.status(callOptions)
-    // The time of the first call is that of connecting, too.
+    // Time a second call, because the first one includes connecting.
     const start = clock.now()
     const status = await maintenance.status(callOptions).catch(() => first)
     const roundTripMs = Math.round((clock.now() - start) * 1000) / 1000
@@ -95,7 +99,7 @@ async function fetchEndpointStatus(
     return { endpoint, result, error: undefined, members: await membersPromise }
   } catch (thrown) {
     const error = abortController.signal.aborted ? connection?.lastConnectError : thrown
-    // A proxy of etcd tells its list by itself.
+    // An etcd proxy serves its member list even if the cluster behind it is down.
     return { endpoint, result: undefined, error, members: (await membersPromise) ?? [] }
   } finally {
     portCheckTimer.cancel()
@@ -103,16 +107,16 @@ async function fetchEndpointStatus(
   }
 }
 
-/** Between looks at whether a port is closed. */
+/** The interval between checks for a closed port. */
 const portCheckIntervalMs = 20
 
-/** The error may have been looked into already, and stand below what was found. */
+/** Also checks the causes, because a diagnosis may already have wrapped the dial error. */
 const isPortClosed = (error: unknown): boolean =>
   error instanceof DialError
     ? error.fault === 'refused' || error.fault === 'noSocket'
     : error instanceof Error && isPortClosed(error.cause)
 
-/** Which endpoint is of which cluster, where they are of several. */
+/** Reports which endpoints belong to which cluster if they belong to more than one. */
 export function detectMixedClusters(views: readonly EndpointView[]): Observation | undefined {
   const clusters = new Map<string, string[]>()
   for (const { endpoint, result } of views) {
@@ -127,7 +131,7 @@ export function detectMixedClusters(views: readonly EndpointView[]): Observation
   return { symptom: 'severalClusters', facts }
 }
 
-/** What was asked of endpoints, by their names. */
+/** Finished or pending endpoint queries, keyed by the endpoint without its scheme. */
 type EndpointViews = ReadonlyMap<string, EndpointView | Promise<EndpointView>>
 
 export const queryEndpoints = (
@@ -139,10 +143,13 @@ export const queryEndpoints = (
 export const indexEndpointViews = (views: readonly EndpointView[]): EndpointViews =>
   new Map(views.map((view) => [withoutScheme(view.endpoint), view]))
 
-/** The same port, however it is written. */
+/** Removes the scheme, so that different spellings of an endpoint compare equal. */
 const withoutScheme = (endpoint: string): string => endpoint.replace(/^https?:\/\//, '')
 
-/** All members that the endpoints know; none where no endpoint tells. */
+/**
+ * Queries all members that the endpoints list. The result is empty if no endpoint returns a member
+ * list.
+ */
 export async function queryKnownMembers(
   endpointViews: EndpointViews,
   deps: StatusQueryDeps,
@@ -153,8 +160,8 @@ export async function queryKnownMembers(
 }
 
 /**
- * Every member, in the same order. What members advertise may be of use inside their own network
- * only (a container, a tunnel), so `doors`, which the caller knows, count as well.
+ * Queries every member, preserving their order. Advertised URLs may be reachable only inside the
+ * members' own network (a container, a tunnel), so the caller's `endpointViews` are considered too.
  */
 export function queryMembers(
   members: readonly Member[],
@@ -174,7 +181,7 @@ async function queryMember(
   )
   const candidates = [...advertisedViews, ...endpointViews.values()].map(async (pendingView) => {
     const { result } = await pendingView
-    // A proxy of etcd, and kine, tell of members without an ID.
+    // An etcd proxy and kine list members without an ID.
     if (hasNoId(member) && result !== undefined) return result
     if (result?.status.header?.member_id === member.ID) return result
     throw new Error('another member, or nobody')
@@ -192,10 +199,13 @@ async function queryMember(
   }
 }
 
-/** Not one of raft, which has an ID. */
+/** Returns whether the member has no ID, which means that it is not a Raft member. */
 export const hasNoId = ({ ID }: Member): boolean => ID === '0'
 
-/** As evidence.ts found it out when the connection was given up. */
+/**
+ * Returns the permanent problem that `classifyDialFailures` attached to the error or to one of its
+ * causes.
+ */
 function permanentReason(error: unknown): Observation | undefined {
   if (!(error instanceof Error)) return undefined
   const { observation } = error as { observation?: Observation }
@@ -207,7 +217,7 @@ function describeProblem([view]: readonly EndpointView[], { timeoutMs }: StatusQ
   if (view === undefined) return 'not started yet'
   const { result, error } = view
   if (result !== undefined) return `another member answers at ${view.endpoint}`
-  // Go's words for time that ran out mean nothing to a person.
+  // Go's "context deadline exceeded" means nothing to most users.
   if (isTimeout(error)) return `no answer within ${timeoutMs / 1000}s`
   return error instanceof Error ? error.message : String(error)
 }

@@ -1,6 +1,6 @@
-// evidence.ts: gathers what is known of a failure, as signs of the table in diagnosis.ts. Much of
-// it is in the error itself; where that may mean several things, the port is asked what it is.
-// Loaded after a failure only.
+// This module classifies a failure as an `Observation`: a symptom from the diagnosis table, with
+// the facts for its texts. Often the error itself is enough; if it is ambiguous, the port is
+// probed. The module is loaded only after a failure.
 import {
   DeleteRangeRequest,
   PutRequest,
@@ -30,7 +30,7 @@ import { diagnose, type Observation, type Symptom } from './diagnosis.js'
 import { diagnoseOverHttp } from './http-probe.js'
 import { http2Hello, type ProbeDeps, probeReply, probeTls, type TlsProbeResult } from './probe.js'
 
-/** An endpoint that is of no use, and why. It is called what the failure was called before. */
+/** A dial error with its diagnosis attached. It keeps the message of the original error. */
 class EndpointError extends Error {
   override readonly name = 'EndpointError'
   readonly observation: Observation
@@ -42,11 +42,13 @@ class EndpointError extends Error {
 }
 
 export interface DiagnoseDeps extends ProbeDeps {
-  /** Undefined: plain text. */
+  /** Undefined for a plaintext connection. */
   readonly tls: TlsOptions | undefined
 }
 
-/** For the channel: what each failure means, and whether it will pass. */
+/**
+ * Diagnoses each dial failure, so that the channel can distinguish permanent from transient ones.
+ */
 export function classifyDialFailures(
   failures: readonly DialError[],
   deps: DiagnoseDeps,
@@ -60,7 +62,7 @@ export function classifyDialFailures(
   )
 }
 
-/** Faults that mean one thing. */
+/** The dial faults that are unambiguous and need no probe. */
 const symptomsByFault: Readonly<Partial<Record<DialFault, Symptom>>> = {
   refused: 'refused',
   noSocket: 'noSocket',
@@ -74,6 +76,7 @@ const symptomsByFault: Readonly<Partial<Record<DialFault, Symptom>>> = {
   certificateMissing: 'certificateMissing',
 }
 
+/** Diagnoses a dial error, probing the port if the error is ambiguous. */
 export async function diagnoseDialError(
   failure: DialError,
   deps: DiagnoseDeps,
@@ -88,12 +91,13 @@ export async function diagnoseDialError(
   const isAmbiguous = fault === 'hungUp' || fault === 'noTls' || fault === 'tlsFailed'
   const greeting = isAmbiguous ? probeReply(address, http2Hello, deps) : undefined
   const tlsProbe = await handshakePromise
-  // On a busy machine the second handshake may take too long.
+  // Also trust the original fault, because the probe's handshake may time out on a busy machine.
   if (tlsProbe.isTls || certificateFaults.has(fault)) {
     if (!usesTls) return { symptom: 'speaksTls', facts }
     return diagnoseCertificate(failure, tlsProbe, { facts, deps })
   }
-  // Without TLS that is as it should be: it hung up on one connection, and takes the next.
+  // For a plaintext client, HTTP/2 is correct: the server merely closed one connection and accepts
+  // the next.
   const isHttp2 = (await greeting)?.[3] === settingsFrameType
   if (isHttp2) return { symptom: usesTls ? 'speaksPlain' : 'hungUp', facts }
   const reply = await probeProtocol(address, deps)
@@ -105,9 +109,9 @@ export async function diagnoseDialError(
 const withoutTls = (deps: DiagnoseDeps): DiagnoseDeps => ({ ...deps, tls: undefined })
 
 /**
- * The same, or better: a port that nobody has asked yet is asked. And an answer of HTTP where that
- * of etcd was expected may come from a proxy, or from the port for members, which speaks HTTP/2
- * over TLS.
+ * Refines an observation by probing the port if that has not been done yet. A plain HTTP response
+ * in place of etcd's is examined too: it may come from a proxy, or from the peer port, which speaks
+ * HTTP/2 over TLS.
  */
 export async function refineObservation(
   observation: Observation,
@@ -127,13 +131,13 @@ export async function refineObservation(
   return (await diagnoseOverHttp(address, probeDeps, { ...facts, where: endpoint })) ?? observation
 }
 
-/** Whoever shows a certificate, or looks at one, speaks TLS. */
+/** These faults involve a certificate, which proves that the server uses TLS. */
 const certificateFaults: ReadonlySet<DialFault> = new Set([
   ...(['unknownAuthority', 'expired', 'notYetValid'] as const),
   ...(['wrongPurpose', 'wrongName', 'certificateRefused'] as const),
 ])
 
-/** Of the frame that an HTTP/2 server begins with. */
+/** The type of the SETTINGS frame, which an HTTP/2 server sends first. */
 const settingsFrameType = 4
 
 function factsOf({ address, reason }: DialError): Record<string, string> {
@@ -148,13 +152,13 @@ function factsOf({ address, reason }: DialError): Record<string, string> {
 
 const versionRequest = 'GET /version HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n'
 
-/** What PostgreSQL is asked first: whether it speaks TLS. It answers with one letter. */
+/** PostgreSQL's SSLRequest message, to which it responds with a single letter. */
 const postgresHello = Buffer.from([0, 0, 0, 8, 4, 210, 22, 47])
 
 async function probeProtocol(address: Address, deps: ProbeDeps): Promise<string> {
   const reply = (await probeReply(address, versionRequest, deps)).toString('latin1')
   if (reply !== '') return reply
-  // It takes any other first words for the length of a message, and hangs up.
+  // PostgreSQL reads any other first bytes as a message length and closes the connection.
   const letter = (await probeReply(address, postgresHello, deps)).toString('latin1')
   return /^[NS]$/.test(letter) ? 'PostgreSQL' : ''
 }
@@ -222,7 +226,7 @@ function diagnoseCertificate(
   }
 }
 
-/** Errors of etcd that are about the connection: who asks, and whether the cluster can answer. */
+/** The etcd errors that concern authentication or the cluster's ability to serve requests. */
 const symptomsByErrorCode: Readonly<Partial<Record<EtcdErrorCode, Symptom>>> = {
   authFailed: 'authFailed',
   userEmpty: 'userEmpty',
@@ -234,7 +238,7 @@ const symptomsByErrorCode: Readonly<Partial<Record<EtcdErrorCode, Symptom>>> = {
   memoryFull: 'memoryFull',
 }
 
-/** What an error and its causes say by themselves; empty when that is nothing. */
+/** Returns what an error and its causes reveal without any probing. The result may be empty. */
 export function diagnoseError(error: unknown, facts: Observation['facts']): readonly Observation[] {
   for (let next = error; next instanceof Error; next = next.cause) {
     const observations = diagnoseSingleError(next, facts)
@@ -278,7 +282,7 @@ function diagnoseSingleError(error: Error, facts: Observation['facts']): readonl
   return []
 }
 
-/** What is wrong with the files for TLS, which are read before anything is dialled. */
+/** Diagnoses an error in the TLS files, which are read before dialing. */
 function diagnoseTlsFiles(
   { cause }: ConnectionError,
   facts: Observation['facts'],
@@ -312,10 +316,15 @@ const permissionsByMethod: Readonly<
   Txn: (request) => txnPermission(TxnRequest.decode(request)),
 }
 
-/** The rest is about members, users and the database as a whole. */
+/**
+ * Matches the RPCs that need key permissions. All others concern members, users or the whole
+ * database, and need the root role.
+ */
 const keyRpcPattern = /^\/etcdserverpb\.(KV\/(?!Compact)|Watch|Lease)/
 
-/** What the caller was missing, by the call itself, for the error is the same. */
+/**
+ * Derives the missing permission from the failed call, because the error text is always the same.
+ */
 function diagnosePermissionDenied(error: Error, facts: Observation['facts']): Observation {
   const call = failedCallOf(error)
   if (call !== undefined && !keyRpcPattern.test(call.path)) return { symptom: 'rootNeeded', facts }
@@ -326,7 +335,7 @@ function permissionFacts({ path, request }: FailedCall): Observation['facts'] {
   const permission = permissionsByMethod[path.slice(path.lastIndexOf('/') + 1)]?.(request)
   if (permission === undefined) return {}
   const [key, end] = [permission.key, permission.range_end ?? new Uint8Array()].map(printableText)
-  // What is no text cannot be typed either.
+  // A key that is not text cannot be shown in a command.
   if (key === undefined || end === undefined) return {}
   return { kind: permission.kind, key, ...(end !== '' && { end }) }
 }
@@ -336,7 +345,10 @@ function printableText(bytes: Uint8Array): string | undefined {
   return /[\p{Cc}\ufffd]/u.test(decoded) ? undefined : decoded
 }
 
-/** The first of its operations, for both: it is refused as a whole. */
+/**
+ * A transaction is rejected as a whole, so suggest read and write access to the keys of its first
+ * operation.
+ */
 function txnPermission({ success, failure }: TxnRequest): RequiredPermission | undefined {
   const [first] = [...success, ...failure].flatMap(
     ({ request_range: range, request_put: put, request_delete_range: deleted }: RequestOp) =>

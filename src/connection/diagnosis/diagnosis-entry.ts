@@ -1,6 +1,7 @@
-// diagnosis-entry.ts: what the diagnosis says about one thing that can be wrong.
+// This module defines the entries of the diagnosis table, each of which describes one problem with
+// a connection or cluster.
 
-/** The steps of a call, in their order; `doctor` goes through them. */
+/** The stages of a call, in order. `doctor` checks them one by one. */
 export const diagnosisSteps = [
   'name',
   'address',
@@ -27,9 +28,9 @@ export interface DiagnosisEntry {
   readonly step: DiagnosisStep
   readonly cause: string
   readonly remedy: string
-  /** It will be the same in a minute: commands do not wait. */
+  /** The problem will not go away by itself, so commands fail instead of waiting. */
   readonly isPermanent?: true
-  /** The cluster works all the same. */
+  /** The cluster works despite the problem. */
   readonly isWarning?: true
 }
 
@@ -37,17 +38,20 @@ const entryFactory =
   (flags: Pick<DiagnosisEntry, 'isPermanent' | 'isWarning'>) =>
   (cause: string, remedy: string): Omit<DiagnosisEntry, 'step'> => ({ cause, remedy, ...flags })
 
+/** Defines a problem that may go away by itself, from its cause and remedy. */
 export const transient = entryFactory({})
+/** Defines a problem that needs the user to act, from its cause and remedy. */
 export const permanent = entryFactory({ isPermanent: true })
+/** Defines a problem that does not stop the cluster from working, from its cause and remedy. */
 export const warning = entryFactory({ isWarning: true })
 
-/** What can be wrong at a step. */
+/** Assigns a group of entries to a step. */
 export function atStep<Code extends string>(
   step: DiagnosisStep,
   entries: Readonly<Record<Code, Omit<DiagnosisEntry, 'step'>>>,
 ): Readonly<Record<Code, DiagnosisEntry>> {
   const pairs = Object.entries<Omit<DiagnosisEntry, 'step'>>(entries)
-  // The same names.
+  // The result has the same keys as `entries`.
   return Object.fromEntries(pairs.map(([code, rest]) => [code, { step, ...rest }])) as Record<
     Code,
     DiagnosisEntry

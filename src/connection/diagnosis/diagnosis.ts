@@ -1,12 +1,12 @@
-// diagnosis.ts: what can be wrong between a command and its cluster, and what mends it. This table
-// is all that tsctl says about it: above the error line of every command, in `doctor`, and in
-// docs/troubleshooting.md. Who looks is elsewhere (evidence.ts, cluster-view.ts); here a sign that
-// was seen becomes words.
+// This module turns an observed problem between a command and its cluster into a cause and a
+// remedy. Its table is the only source of these texts, which appear above a command's error line,
+// in `doctor` and in docs/troubleshooting.md. Detection happens elsewhere, for example in
+// `diagnoseDialError` and `assessQuorum`.
 //
-// In the texts a name in braces stands for a fact: {where} for the endpoint, and so on. A remedy
-// names the command or the flag that helps, and says first what else it changes. {tsctl} stands for
-// the tool with the flags of the cluster, {root} and {anyone} for the same as another user: see
-// command-line/explanation.ts. No two signs share a text.
+// In the texts, a name in braces is a placeholder for a fact, such as {where} for the endpoint. A
+// remedy names the command or flag that helps, and mentions any side effects first. {tsctl} stands
+// for the CLI with the cluster's flags, and {root} and {anyone} for the same as a different user;
+// the CLI fills those in. No two symptoms share a text.
 
 import type { DialError } from '../../protocol/grpc/client/channel.js'
 import { clusterDiagnoses } from './cluster-diagnoses.js'
@@ -17,21 +17,22 @@ export { type DiagnosisStep, diagnosisSteps } from './diagnosis-entry.js'
 
 const entries = { ...endpointDiagnoses, ...clusterDiagnoses }
 
+/** The key of an entry in the diagnosis table. */
 export type Symptom = keyof typeof entries
 
-/** What was seen, and the facts that its texts name. */
+/** An observed symptom, with the facts that fill the placeholders of its texts. */
 export interface Observation {
   readonly symptom: Symptom
   readonly facts: Readonly<Record<string, string>>
-  /** One member has it, and the cluster works all the same. */
+  /** The problem affects only one member, and the cluster works despite it. */
   readonly isTolerated?: true
-  /** Time was over before anybody could ask the port what it is. */
+  /** A dial error whose port has not been probed yet, because the call timed out first. */
   readonly unprobedError?: DialError
 }
 
 export const diagnosisTable: Readonly<Record<Symptom, DiagnosisEntry>> = entries
 
-/** What a place says where no fact is known. */
+/** The text for each placeholder whose fact is unknown. */
 const placeholderDefaults: Readonly<Record<string, string>> = {
   client: 'HOST:2379',
   voter: 'HOST:PORT',
@@ -42,10 +43,13 @@ const placeholderDefaults: Readonly<Record<string, string>> = {
   grant: '{root} role grant-permission ROLE readwrite KEY',
 }
 
-/** Facts that a remedy has in a command. */
+/** The facts that remedies use as command arguments, and which therefore need shell quoting. */
 const argumentFacts: ReadonlySet<string> = new Set(['file', 'path', 'user'])
 
-/** `quoted` makes a word for a shell of a fact that a remedy has in a command. */
+/**
+ * Returns the table entry for an observation with its placeholders filled in. `quote` escapes facts
+ * that appear in commands.
+ */
 export function diagnose(
   { symptom, facts }: Observation,
   quote = identity,
@@ -66,7 +70,7 @@ const identity = (text: string): string => text
 
 const placeholderPattern = /\{(\w+)\}/g
 
-/** The line above the error of a command: what failed and why, and what to do. */
+/** Returns the line printed above a command's error: what failed, why, and what to do. */
 export function explanationLine(
   observation: Observation,
   quote?: (text: string) => string,

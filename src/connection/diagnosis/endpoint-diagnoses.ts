@@ -1,5 +1,6 @@
-// place-diagnoses.ts: what can be wrong on the way to a server: its name, its port, certificates,
-// and what else may answer there. How the texts are filled in is in diagnosis.ts.
+// This table lists the problems that can occur while reaching a server: with its name, its port,
+// certificates, or another service at that address. Each entry has a cause and a remedy, whose
+// `{name}` placeholders are filled in by `diagnose`.
 import { atStep, permanent, transient, warning } from './diagnosis-entry.js'
 
 export const endpointDiagnoses = {

@@ -1,4 +1,5 @@
-// http-page.ts: what a member tells over plain HTTP, without a user: metrics, health.
+// This module fetches a member's plain HTTP resources, such as /metrics and /health, which need no
+// user.
 import http from 'node:http'
 import https from 'node:https'
 import type { Clock } from '../../platform/clock.js'
@@ -13,11 +14,14 @@ interface HttpGetOptions {
   tls: TlsSettings
   env: Environment
   clock: Clock
-  /** How long the server may say nothing. */
+  /** How long the server may be idle before the request fails. */
   idleTimeoutMs: number
 }
 
-/** @throws ConnectionError about the TLS settings; other errors when there is no answer */
+/**
+ * Sends a GET request to an endpoint. Throws a ConnectionError for invalid TLS settings, and other
+ * errors if there is no response.
+ */
 export async function httpGet(
   endpoint: string,
   path: string,
@@ -30,7 +34,7 @@ export async function httpGet(
   const options = { ...target, path, timeout: idleTimeoutMs, agent: false }
   const tlsOptions = secure ? await withAuthorities(await readTls(tls), env) : undefined
   const explainFailure = async (error: NodeJS.ErrnoException): Promise<Error> => {
-    // In the single executable a server that hangs up has this name.
+    // In the single-executable build, a connection that the server closes has this error code.
     const fault = error.code === 'ERR_SOCKET_CLOSED' ? undefined : error
     const [{ diagnoseDialError }, { diagnose }] = await Promise.all([
       import('./diagnose-failure.js'),

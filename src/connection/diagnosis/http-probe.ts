@@ -1,6 +1,6 @@
-// port-view.ts: looks at the port of an endpoint from below gRPC, by requests of HTTP/1.1: how far
-// it is, what certificates it shows, what time it is there, and whether it is that of a proxy or
-// the one at which members meet.
+// This module inspects an endpoint's port with HTTP/1.1 requests instead of gRPC. It finds the
+// connect latency, the certificates and the server's clock, and whether the port belongs to a proxy
+// or is etcd's peer port.
 import type { X509Certificate } from 'node:crypto'
 import type { ClientRequest, RequestOptions } from 'node:http'
 import type { LookupFunction } from 'node:net'
@@ -13,13 +13,16 @@ import type { Observation } from './diagnosis.js'
 import type { ProbeDeps } from './probe.js'
 
 export interface PortInfo {
-  /** The IP address that the host name led to; undefined: to none, or to a socket file. */
+  /**
+   * The IP address that the host name resolved to. Undefined if no connection was made, or for a
+   * Unix socket.
+   */
   readonly ip: string | undefined
-  /** From the first packet until the connection stood; undefined: it never did. */
+  /** The time taken to establish the connection, or undefined if that failed. */
   readonly connectMs: number | undefined
-  /** The server's certificate, then those that signed it, as far as the server sends them. */
+  /** The server's certificate followed by its issuers, as far as the server sends them. */
   readonly chain: readonly X509Certificate[]
-  /** By its own clock, in whole seconds, and by the one here when that came. */
+  /** The server's time, in whole seconds, and the local time at which it was received. */
   readonly clock: { readonly serverMs: number; readonly localMs: number } | undefined
 }
 
@@ -31,8 +34,9 @@ interface PortProbeDeps {
 }
 
 /**
- * One request that only looks: whether this is the right server is decided where commands connect.
- * `follow` sees it through, and calls `end` when it knows enough; at the latest it ends in time.
+ * Sends one request without verifying the server's certificate, which is checked when commands
+ * connect. `observe` attaches listeners and calls `finish` when it has what it needs; otherwise the
+ * request ends at the timeout.
  */
 async function sendProbeRequest(
   address: Address,
@@ -62,7 +66,7 @@ async function sendProbeRequest(
   })
 }
 
-/** Never fails: what could not be seen is undefined. */
+/** Inspects a port. It never throws: anything that could not be determined is undefined. */
 async function inspectPort(address: Address, deps: PortProbeDeps): Promise<PortInfo> {
   const { clock } = deps
   const info: { -readonly [K in keyof PortInfo]: PortInfo[K] } = {
@@ -94,7 +98,7 @@ async function inspectPort(address: Address, deps: PortProbeDeps): Promise<PortI
   return info
 }
 
-/** More than any real chain has. */
+/** This is longer than any real certificate chain. */
 const maxChainLength = 10
 
 function chainOf(first: X509Certificate | undefined): X509Certificate[] {
@@ -106,7 +110,10 @@ function chainOf(first: X509Certificate | undefined): X509Certificate[] {
   return chain
 }
 
-/** The port of an endpoint as it is typed. Fails where commands fail before they dial. */
+/**
+ * Inspects the port of an endpoint, or returns undefined if the endpoint is invalid. Throws for
+ * invalid TLS files, as commands do.
+ */
 export async function inspectEndpoint(
   endpoint: string,
   settings: TlsSettings,
@@ -119,14 +126,17 @@ export async function inspectEndpoint(
   return { address, isSecure: secure, view: await inspectPort(address, { ...deps, tls }) }
 }
 
-/** For each question, to a port that is there. */
+/** The timeout of each request to a port that is known to be open. */
 const timeoutMs = 1000
 
 interface HttpProbeDeps extends ProbeDeps {
   readonly tls: TlsOptions | undefined
 }
 
-/** What makes the port useless to a client, though it answers. Undefined: nothing of this kind. */
+/**
+ * Detects a port that responds to HTTP but is unusable for clients: a proxy or the peer port.
+ * Returns undefined otherwise.
+ */
 export async function diagnoseOverHttp(
   address: Address,
   deps: HttpProbeDeps,
@@ -139,14 +149,14 @@ export async function diagnoseOverHttp(
     return { symptom: 'badGateway', facts: { ...facts, status: String(status) } }
   }
   if (!body.includes('"etcdserver"')) return undefined
-  // Only members are told who the others are.
+  // Only the peer port serves /members.
   const members = await fetchPath(address, '/members', deps)
   if (members?.status !== 200) return { symptom: 'httpProxy', facts }
   const client = clientUrl(members.body, address)
   return { symptom: 'peerPort', facts: { ...facts, ...(client && { client }) } }
 }
 
-/** Of the member at that port, else of any. */
+/** Returns a client URL of the member with this peer port, or else of the first member. */
 function clientUrl(body: string, address: Address): string | undefined {
   try {
     const members: readonly { peerURLs?: string[]; clientURLs?: string[] }[] = JSON.parse(body)
@@ -163,7 +173,7 @@ interface ProbeResponse {
   readonly body: string
 }
 
-/** More than any of these answers has. */
+/** This is more than any of the expected responses needs. */
 const maxBodyBytes = 64 * 1024
 
 async function fetchPath(

@@ -1,15 +1,15 @@
-// probe.ts: asks a port that is no good as an endpoint what it is: by a few bytes that many servers
-// answer, and by a TLS handshake. Nothing is asked of a port that works.
+// This module identifies the service on a port that failed as an endpoint, by sending a few bytes
+// that many servers respond to and by attempting a TLS handshake. Ports that work are never probed.
 import type { X509Certificate } from 'node:crypto'
 import net, { type LookupFunction } from 'node:net'
 import tls from 'node:tls'
 import type { Clock } from '../../platform/clock.js'
 import type { Address } from '../../protocol/grpc/client/channel.js'
 
-/** Servers that say anything do so at once; this is for the way to them. */
+/** Servers that respond at all do so immediately, so this only has to cover the network latency. */
 const probeTimeoutMs = 1000
 
-/** More than any first words that are looked at. */
+/** This is more than is needed to recognize any protocol. */
 const maxReplyBytes = 4096
 
 export interface ProbeDeps {
@@ -17,13 +17,13 @@ export interface ProbeDeps {
   readonly lookup?: LookupFunction | undefined
 }
 
-/** The preface of HTTP/2 and empty SETTINGS (RFC 9113 §3.4). */
+/** The HTTP/2 connection preface and an empty SETTINGS frame (RFC 9113 §3.4). */
 export const http2Hello = Buffer.concat([
   Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n'),
   Buffer.from([0, 0, 0, 4, 0, 0, 0, 0, 0]),
 ])
 
-/** What a server says to a hello: all until it hangs up or pauses; empty when it says nothing. */
+/** Sends `hello` and returns the first bytes of the reply, or an empty buffer if there is none. */
 export function probeReply(
   address: Address,
   hello: string | Buffer,
@@ -42,7 +42,7 @@ export function probeReply(
     socket.once('connect', () => socket.write(hello))
     socket.on('data', (chunk: Buffer) => {
       chunks.push(chunk)
-      // An answer of HTTP has its first line and its headers in the first piece.
+      // The first chunk of an HTTP response contains its status line and headers.
       if (!hasOnlyHeaders(chunks) || chunks.length > maxReplyBytes / 1024) finish()
     })
     socket.on('error', finish)
@@ -50,20 +50,24 @@ export function probeReply(
   })
 }
 
-/** Headers whose body is still to come: who asks for the version wants to read it. */
+/**
+ * Returns whether only HTTP headers have arrived so far. The body is needed to read the version.
+ */
 const hasOnlyHeaders = (chunks: readonly Buffer[]): boolean =>
   /^HTTP\/1[\s\S]*\r\n\r\n$/.test(Buffer.concat(chunks).toString('latin1'))
 
 export interface TlsProbeResult {
-  /** False: whatever listens there, it is not TLS. */
+  /** False if the service on the port does not use TLS. */
   readonly isTls: boolean
-  /** The server's, and those above it that it sent, itself first. */
+  /** The server's certificate, linked to any issuer certificates that it sent. */
   readonly certificate: X509Certificate | undefined
-  /** False: it said that it does not take a client without a certificate. */
+  /** False if the server rejected the client for having no certificate. */
   readonly allowsAnonymous: boolean
 }
 
-/** Takes any certificate, and shows none. */
+/**
+ * Attempts a TLS handshake that accepts any server certificate and presents no client certificate.
+ */
 export function probeTls(
   address: Address,
   { clock, lookup, serverName }: ProbeDeps & { serverName?: string | undefined },
@@ -88,7 +92,7 @@ export function probeTls(
       certificate = socket.getPeerX509Certificate()
       socket.write(http2Hello)
     })
-    // A word in answer means that it has accepted the client.
+    // Any data in reply means that the server has accepted the client.
     socket.once('data', () => finish(true, true))
     socket.on('error', (error: NodeJS.ErrnoException) => {
       const isAlert = /_ALERT_/.test(error.code ?? '')

@@ -1,7 +1,8 @@
-// follower.ts: keeps a backup of a cluster up to date until it is told to stop. Each connection to
-// the cluster is a session of its own, which begins with the question whether this is still the
-// cluster whose changes we have. What breaks a session is told, and the next one goes on where the
-// backup ends.
+// This module is the backup agent behind `backup follow`: it keeps a backup of a cluster up to date
+// until its signal is aborted. It works in sessions. Each session first checks that the cluster
+// still has the history recorded in the backup, then watches all keys, appends the changes to the
+// `Journal` and takes snapshots when they are due. When a session fails, the error is logged and
+// the next session resumes where the backup ends.
 
 import { LargeAnswerError } from '../../connection/change-stream.js'
 import { CompactedError } from '../../connection/errors.js'
@@ -33,22 +34,25 @@ import { takeSnapshot } from './take-snapshot.js'
 import { type ChangeBatch, changesSizeBytes, WatchLanes } from './watch-lanes.js'
 
 export interface BackupAgentDeps extends JournalDeps {
-  /** Told where to ask how far the backup reaches. */
+  /** Called once the journal is open, so that the caller can read the progress of the backup. */
   onOpen?(journal: Pick<Journal, 'progress'>): void
   readonly connection: BackupConnection
   readonly snapshotEveryMs: number
-  /** Where finished files are read again; `store` if it is left out. */
+  /** The store from which finished files are read back for indexing. Defaults to `store`. */
   readonly readStore?: Store
 }
 
-/** Another session is due, and nobody needs to know. */
+/** Ends a session so that a new one starts, without logging an error. */
 class RestartSession extends Error {}
 
-/** Between two sessions; doubles as long as none of them brings anything. */
+/** The backoff between sessions. It doubles for as long as sessions make no progress. */
 const minRetryMs = 100
 const maxRetryMs = 5000
 
-/** Resolves when the signal is aborted. Throws what no other try would mend. */
+/**
+ * Runs the backup agent. Resolves when the signal is aborted, and throws errors that a retry cannot
+ * fix.
+ */
 export async function runBackupAgent(deps: BackupAgentDeps): Promise<void> {
   const { signal, clock, log } = deps
   const journal = await Journal.open(deps)
@@ -79,7 +83,10 @@ export async function runBackupAgent(deps: BackupAgentDeps): Promise<void> {
 const messageOf = (error: unknown): string =>
   error instanceof Error ? error.message : String(error)
 
-/** A person has to do something: give rights, stop the other follower. */
+/**
+ * Returns whether an operator has to intervene, for example by granting permissions or stopping a
+ * second agent.
+ */
 function isFatal(error: unknown): boolean {
   if (error instanceof EtcdError) return /^(permission|auth|userEmpty)/.test(error.code)
   if (error instanceof BucketError) return !error.isTransient
@@ -92,21 +99,33 @@ const withPermissionHint = (error: unknown): unknown =>
     : error
 
 const pollIntervalMs = 1000
-/** What comes within this time is written and synced together: one by one would take longer. */
+/**
+ * Changes that arrive within this interval are written and synced together, which is faster than
+ * one by one.
+ */
 const flushIntervalMs = 50
-/** So much is written sooner. A few of the largest values that etcd takes by default fit in it. */
+/**
+ * The buffer is written early when it exceeds this size, which holds a few of the largest values
+ * that etcd accepts by default.
+ */
 const maxBufferedBytes = 8 * 1024 * 1024
 const pollsPerCompactionCheck = 10
 const pollsPerAuthCheck = 60
-/** For so long the cluster is ahead and nothing comes: the member that we watch is cut off. */
+/**
+ * If the cluster is ahead but no changes arrive for this many polls, the watched member is taken to
+ * be partitioned.
+ */
 const maxStalledPolls = 10
 const maxResponseBytes = 64 * 1024 * 1024
-/** Asked for at a time. */
+/** The number of lease TTLs that are requested concurrently. */
 const leaseBatchSize = 32
 const maxKnownLeases = 100_000
-/** What could not be written is tried again after this time. */
+/** A snapshot or index that could not be written is retried after this time. */
 const backoffMs = 30_000
-/** Changes that have outgrown the snapshot take longer to read than it, above this. */
+/**
+ * Changes that have outgrown the snapshot take longer to read than it does, but that only matters
+ * above this size.
+ */
 const minChangedBytes = 256 * 1024 * 1024
 
 class BackupSession {
@@ -115,13 +134,16 @@ class BackupSession {
   readonly #isFragmented: boolean
   readonly #abortController = new AbortController()
   readonly #signal: AbortSignal
-  /** To be compared with what comes first; undefined: it is, or cannot be. */
+  /**
+   * Checksums to compare with the first revision that the watch delivers. Undefined once they have
+   * been compared, or if no comparison is possible.
+   */
   #pendingChecksums: LastRevisionChecksums | undefined
   #compactRevision = -1
-  /** Has come, but is not written. */
+  /** Changes that have been received but not yet written. */
   readonly #buffered: Change[] = []
   #bufferedBytes = 0
-  /** More of the last revision may come. */
+  /** Whether more changes of the last buffered revision may follow. */
   #isRevisionIncomplete = false
   #isSynced = true
   readonly #knownLeases = new Set<bigint>()
@@ -154,12 +176,12 @@ class BackupSession {
     } finally {
       this.#abortController.abort()
       await Promise.allSettled(tasks)
-      // Whatever ended the session is told already.
+      // Ignore a failure here, because the error that ended the session is the one to report.
       await this.#flush().catch(() => {})
     }
   }
 
-  /** Finds out where to go on. */
+  /** Determines whether the backup can be resumed, or needs a new run or history. */
   async #resume(): Promise<void> {
     const { connection, log } = this.#deps
     const { position: backupPosition } = this.#journal
@@ -224,7 +246,7 @@ class BackupSession {
         }
       }
     } catch (error) {
-      // The next session finds out how much is gone.
+      // The next session determines how many revisions were lost.
       if (error instanceof CompactedError) throw new Error('changes were compacted meanwhile')
       throw error
     }
@@ -251,7 +273,10 @@ class BackupSession {
     if (this.#bufferedBytes > maxBufferedBytes) await this.#flush()
   }
 
-  /** Whole revisions, or a part of one that is too large to wait for the rest. */
+  /**
+   * Writes the buffered complete revisions, or part of a revision that is too large to buffer until
+   * it is complete.
+   */
   async #flush(): Promise<void> {
     const buffered = this.#buffered
     const last = buffered.at(-1)?.revision
@@ -280,18 +305,21 @@ class BackupSession {
     throw new Error('the cluster was restored')
   }
 
-  /** Asks the cluster every second where it is, and writes down when it was there. */
+  /**
+   * Polls the cluster's revision every second and records it with the time, so that times can be
+   * mapped to revisions.
+   */
   async #pollRevision(): Promise<void> {
     const { connection, clock } = this.#deps
     let stall = { last: 0, polls: 0 }
     for (let pollCount = 1; ; pollCount++) {
       await this.#pause(pollIntervalMs)
       const time = clock.wall()
-      // Of before the call: changes go on coming meanwhile.
+      // Read our position before the RPC, because events keep arriving during it.
       const { last } = this.#position
       const revision = await fetchRevision(connection, this.#signal)
       if (revision < last) throw new Error(`the cluster is back at revision ${revision}`)
-      // Before that it may be another history.
+      // Until the checksums have been compared, the sample may belong to a different history.
       if (this.#pendingChecksums === undefined) {
         await this.#journal.writeSample({ time, revision, compacted: this.#compactRevision })
       }
@@ -328,7 +356,7 @@ class BackupSession {
     }
   }
 
-  /** Asks how long new leases live, as soon as they show. */
+  /** Fetches the TTL of each new lease soon after it first appears in a change. */
   async #fetchLeaseTtls(): Promise<void> {
     for (;;) {
       await this.#pause(flushIntervalMs)
@@ -352,11 +380,14 @@ class BackupSession {
     }
   }
 
-  /** Puts the keys of finished files in order, so that others find them quickly. */
+  /** Writes a key index for each finished file, so that readers can find keys quickly. */
   async #indexFinishedFiles(): Promise<void> {
     const { store, readStore: from = store, log } = this.#deps
     const { unindexed } = this.#journal
-    /** There is no room for it, or no answer: that was told, and it is tried again. */
+    /**
+     * True while the store is full or unreachable. The failure has been logged and the write is
+     * retried.
+     */
     let isRetrying = false
     for (;;) {
       const [finished] = unindexed
@@ -371,7 +402,7 @@ class BackupSession {
         isRetrying = false
       } catch (error) {
         if (this.#signal.aborted) throw error
-        // Without it everything is there, too.
+        // The backup is complete without the index, so this is not fatal.
         if (!isRetrying) log(`${name} is missing, and reading takes longer: ${messageOf(error)}`)
         isRetrying = isDiskFullError(error) || (error instanceof BucketError && error.isTransient)
         if (isRetrying) await this.#pause(backoffMs)
@@ -390,7 +421,7 @@ class BackupSession {
     return isOutgrown ? 'there are many changes' : undefined
   }
 
-  /** Whether there is a new one. */
+  /** Returns whether a snapshot was taken. */
   async #takeSnapshot(reason: string): Promise<boolean> {
     const { store, connection, clock, log } = this.#deps
     const wall = () => clock.wall()

@@ -1,16 +1,18 @@
-// objects.ts: how the files of a backup are kept in a bucket. Objects cannot grow, so what is added
-// to a file is another object, whose name says where in the file it begins:
+// This module defines how the files of a backup map to S3 objects. Objects cannot be appended to,
+// so each addition to a segment (a file of changes) is a separate part object whose name ends with
+// its offset:
 //
-//     …/00000012-20261223T140501Z.db                      a snapshot file
-//     …/00000013-20261223T140503Z.changes                 the beginning of a file of changes
-//     …/00000013-20261223T140503Z.changes.000000004096    more of it: bytes 4096 to 5000
-//     …/00000013-20261223T140503Z.changes.000000005000    its end: names the next file
+//     …/00000012-20261223T140501Z.db                      a snapshot
+//     …/00000013-20261223T140503Z.changes                 the first part of a segment
+//     …/00000013-20261223T140503Z.changes.000000004096    the part with bytes 4096 to 5000
+//     …/00000013-20261223T140503Z.changes.000000005000    the end marker: names the next segment
 //
-// Parts are merged into the first of them, and a file that is finished is one object, as in a
-// folder. There is always an object that has a byte, and sometimes there are two.
+// Parts are merged into the first one, so a finished file is a single object, as in a directory.
+// Every byte is always in at least one object, and during a merge in two.
 //
-// The end is an object where the next part would be. Both are only made where there is none, so
-// nobody adds anything behind it: neither a follower that was asleep, nor one that lost a race.
+// The end marker takes the name that the next part would have. Both are written only if the object
+// does not exist, so nothing can be appended after the marker, neither by a backup agent that was
+// suspended nor by one that lost a race.
 import type { StoredObject } from '../s3/bucket.js'
 import type { StoredFile } from './store.js'
 
@@ -21,29 +23,41 @@ export interface ObjectPart {
 }
 
 export interface BucketFile extends StoredFile {
-  /** In the order of their beginnings, without a hole between them. */
+  /** The parts that make up the file, ordered by offset and without gaps. */
   readonly parts: readonly ObjectPart[]
-  /** With those that were merged into others, and its end. */
+  /**
+   * All objects of the file, including the end marker and parts that were already merged into
+   * others.
+   */
   readonly objects: readonly ObjectPart[]
   readonly hasEndMarker: boolean
 }
 
-/** That long is a name of a file of changes. Nothing else is: frames.ts. */
+/**
+ * An end marker is recognized by its size, the length of a segment name. No sequence of frames has
+ * this size.
+ */
 export const endMarkerSize = '00000000-00000000T000000Z.changes'.length
 
-/** What comes first names the first file, and stands behind a file that is never there. */
+/** The name of a segment that never exists. Its end marker names the first real segment. */
 export const originName = 'follow'
 
+/** Returns the object name of the part of `file` that starts at offset `start`. */
 export const partName = (file: string, start: number): string =>
   start === 0 && file !== originName ? file : `${file}.${String(start).padStart(12, '0')}`
 
-/** Of what is not there although nobody removed it, in a folder or a bucket. */
+/**
+ * Returns the phrase that reports an unexpectedly missing file, with a likely cause if `location`
+ * is in a bucket.
+ */
 export const missingFileText = (location: string): string =>
   /^s3:/i.test(location)
     ? 'is missing (a lifecycle rule of the bucket may have deleted it)'
     : 'is missing'
 
-/** `folder` ends with a slash, unless it is the whole bucket. */
+/**
+ * Groups objects into the files that they are parts of. `keyPrefix` is empty or ends with a slash.
+ */
 export function groupObjectsByFile(
   listing: readonly StoredObject[],
   keyPrefix: string,
@@ -60,7 +74,7 @@ export function groupObjectsByFile(
 }
 
 function assembleFile(name: string, objects: readonly ObjectPart[]): BucketFile {
-  // The first one: behind a part that is gone there may be an older one.
+  // Use the first marker, because an older one may remain after a part that was deleted.
   const endMarker = objects.find(
     (part) => part.size === endMarkerSize && (part.start > 0 || name === originName),
   )

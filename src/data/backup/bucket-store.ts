@@ -1,4 +1,6 @@
-// bucket-store.ts: a backup in a bucket. objects.ts says how its files are kept there.
+// `BucketStore` stores a backup in an S3 bucket. Objects cannot be appended to, so a segment (a
+// file of changes) consists of several part objects followed by an end marker that names the next
+// segment. See `groupObjectsByFile` for the layout.
 
 import type { FileHandle } from '../../platform/files.js'
 import type { Bucket } from '../s3/bucket.js'
@@ -24,13 +26,13 @@ export class BucketStore implements Store {
   readonly #bucket: Bucket
   readonly #keyPrefix: string
   readonly #uploadOptions: UploadOptions | undefined
-  /** As the last listing had them. */
+  /** The files found by the last full listing. */
   #listedFiles: readonly BucketFile[] = []
-  /** Files of changes that were written, the last one at the end. */
+  /** The segments that this store has created, oldest first. */
   readonly #writtenSegments: SegmentUploader[] = []
   #isConditionalWriteVerified = false
 
-  /** Readers need no `uploading`. */
+  /** `uploadOptions` is only needed for writing segments. */
   constructor(bucket: Bucket, prefix: string, uploadOptions?: UploadOptions) {
     this.name = prefix === '' ? bucket.name : `${bucket.name}/${prefix}`
     this.#bucket = bucket
@@ -67,19 +69,25 @@ export class BucketStore implements Store {
   async remove(name: string): Promise<void> {
     const file = (await this.#listFiles(name)).find((candidate) => candidate.name === name)
     const [first, ...others] = (file?.objects ?? []).map(({ object }) => object)
-    // Parts without a beginning would look like damage.
+    // Remove the first object last, because parts without it would look like corruption.
     await this.#bucket.remove(others)
     if (first !== undefined) await this.#bucket.remove([first])
   }
 
-  /** Where the last file of changes may still grow; undefined: its follower has stopped. */
+  /**
+   * Returns the name that the next part of the last segment would have, or undefined if there is no
+   * segment or its backup agent has closed it.
+   */
   async nextPartName(): Promise<string | undefined> {
     await this.list()
     const last = this.#lastSegment
     return last === undefined || last.hasEndMarker ? undefined : partName(last.name, last.size)
   }
 
-  /** Puts in order what a follower has left that was killed. */
+  /**
+   * Cleans up after a backup agent that was killed: aborts its uploads and merges the parts of its
+   * segments.
+   */
   async cleanUp(): Promise<void> {
     await this.#bucket.abortUploads(this.#keyPrefix)
     for (const file of this.#listedFiles) {
@@ -96,14 +104,14 @@ export class BucketStore implements Store {
     }
   }
 
-  /** Lets the next follower begin at once. */
+  /** Writes the end marker, so that the next backup agent can start without waiting. */
   async close(): Promise<void> {
     await Promise.all(this.#writtenSegments.map(({ settled }) => settled))
     const nowMs = this.#uploadOptions?.clock.wall() ?? 0
     await this.#writeEndMarker(fileName(nextSequenceNumber(await this.list()), nowMs, 'changes'))
   }
 
-  /** Those whose names begin so. */
+  /** Lists the files whose names start with `namePrefix`. */
   async #listFiles(namePrefix: string): Promise<readonly BucketFile[]> {
     const files = groupObjectsByFile(
       await this.#bucket.list(`${this.#keyPrefix}${namePrefix}`),
@@ -120,8 +128,9 @@ export class BucketStore implements Store {
   }
 
   /**
-   * Ends the last file of changes and says which one follows. Who is late gets the name that was
-   * said before: that file is his if nobody has begun it.
+   * Writes the end marker of the last segment and returns the name of the next segment. If a marker
+   * already exists, the name in that marker is returned instead; that segment belongs to the first
+   * writer that creates it.
    */
   async #writeEndMarker(nextName: string): Promise<string> {
     const lastWritten = this.#writtenSegments.findLast(({ uploadedSize }) => uploadedSize > 0)
@@ -160,7 +169,10 @@ export class BucketStore implements Store {
   }
 }
 
-/** A file that is there when it is synced, which happens once. */
+/**
+ * A file that is sent as one upload. It appears in the bucket when `sync` is called, which may
+ * happen only once.
+ */
 class UploadedFile implements AppendOnlyFile {
   readonly name: string
   size = 0

@@ -1,6 +1,7 @@
-// writer.ts: the one who writes a backup: frames behind frames, and a new file when the last one is
-// long enough or a snapshot is finished. The order is the safety argument: a file is synced before
-// the next one says how much of it counts, and a snapshot before a file names it.
+// `ChainWriter` writes the files of a backup: it appends frames to the current segment (a file of
+// changes) and creates new segments and snapshot files. Crash safety depends on the order of
+// operations: a segment is synced before the next header records its valid size, and a snapshot is
+// synced before a header names it.
 import type { Change } from '../../protocol/etcd/key-value-view.js'
 import { type Chain, encodeSample, lastSegment } from './chain.js'
 import { fileName, nextSequenceNumber, sequenceNumberOf } from './file-names.js'
@@ -15,10 +16,13 @@ import {
 } from './segment-header.js'
 import { type AppendOnlyFile, SecondWriterError, type Store } from './store.js'
 
-/** Of the content of a frame, unless one record is larger. */
+/** The size limit for the content of a frame, which the last record in it may exceed. */
 const maxFrameBytes = 1024 * 1024
 
-/** The system says that it could not keep what it had taken: all since the last sync is lost. */
+/**
+ * Thrown when a sync fails, which means that everything written since the last successful sync may
+ * be lost.
+ */
 export class LostWritesError extends Error {
   override readonly name = 'LostWritesError'
 }
@@ -28,13 +32,16 @@ export class ChainWriter {
   readonly #wall: () => number
   #nextSequenceNumber: number
   #file: AppendOnlyFile | undefined
-  /** What counts: up to the last revision that is complete, and how much of that is synced. */
+  /**
+   * The extent of the segment up to its last complete revision, and the part of that which is
+   * synced.
+   */
   #completeExtent: SegmentExtent | undefined
   #syncedExtent: SegmentExtent | undefined
-  /** The last revision that was written, and how many records of it. */
+  /** The last revision written, and the number of its records written so far. */
   #lastWritten = { revision: 0, count: 0 }
 
-  /** `wall` tells milliseconds since 1970. */
+  /** `wall` returns milliseconds since the Unix epoch. */
   constructor(store: Store, chain: Chain, wall: () => number) {
     this.#store = store
     this.#wall = wall
@@ -43,22 +50,25 @@ export class ChainWriter {
     this.#completeExtent = last && { file: last.name, size: last.end, lastRevision: last.last }
   }
 
-  /** Bytes in the file that is being written. */
+  /** The size of the current segment, in bytes. */
   get size(): number {
     return this.#file?.size ?? 0
   }
 
-  /** Of them, those that readers have. */
+  /** The number of bytes of the current segment that are visible to readers. */
   get uploadedSize(): number {
     return this.#file?.uploadedSize ?? this.size
   }
 
-  /** The last revision that was written as a whole. */
+  /** The last revision that was written completely. */
   get lastRevision(): number {
     return this.#completeExtent?.lastRevision ?? 0
   }
 
-  /** Begins the next file, and gives the finished one. When it fails, everything is as it was. */
+  /**
+   * Starts a new segment and returns the extent of the finished one. A failure leaves the backup
+   * unchanged.
+   */
   async startSegment(header: Omit<SegmentHeader, 'previous'>): Promise<SegmentExtent | undefined> {
     const previous = await this.#finishSegment()
     const file = await this.create('changes')
@@ -68,7 +78,7 @@ export class ChainWriter {
       await file.sync()
     } catch (error) {
       await file.close()
-      // Otherwise it is that of the other one.
+      // After a SecondWriterError the file belongs to the other writer.
       if (!(error instanceof SecondWriterError)) await this.#store.remove(file.name)
       throw error
     }
@@ -83,20 +93,20 @@ export class ChainWriter {
     return previous
   }
 
-  /** Makes the next file of the backup. Whoever asks for a snapshot file fills and closes it. */
+  /** Creates the next file of the backup. For a snapshot, the caller fills and closes the file. */
   async create(kind: 'changes' | 'db'): Promise<AppendOnlyFile> {
     const name = fileName(this.#nextSequenceNumber, this.#wall(), kind)
     const isTaken = nextSequenceNumber(await this.#store.list()) > this.#nextSequenceNumber
     const file = isTaken ? undefined : await this.#store.create(name).catch(ignoreAlreadyExists)
     if (file === undefined) throw new SecondWriterError(this.#store.name)
-    // In a bucket, an earlier follower may have named it.
+    // In a bucket, the name may come from the end marker of an earlier backup agent.
     this.#nextSequenceNumber = 1 + (sequenceNumberOf(file.name) ?? this.#nextSequenceNumber)
     return file
   }
 
   /**
-   * Changes in their order. With `isWhole` the last revision has no others. When it fails, nothing
-   * of them counts, and the same may be tried again.
+   * Appends changes in order. `isComplete` means that the last revision has no further changes.
+   * After a failure none of the changes count as written, and the call may be retried.
    */
   async append(changes: readonly Change[], { isComplete }: { isComplete: boolean }): Promise<void> {
     let { revision, count } = this.#lastWritten
@@ -114,7 +124,7 @@ export class ChainWriter {
       if (next !== undefined && size < maxFrameBytes) continue
       const endsRevision = next === undefined ? isComplete : next.revision !== revision
       const kind = endsRevision ? frameKind.changes : frameKind.partialChanges
-      // In one piece, because a checksum of many short ones takes several times as long.
+      // Concatenate first, because checksumming many small buffers takes several times as long.
       frames.push(...encodeFrame(kind, time, [Buffer.concat(records)]))
       records = []
       size = 0
@@ -124,13 +134,13 @@ export class ChainWriter {
     if (isComplete) this.#markComplete(revision)
   }
 
-  /** Not between the parts of a revision. */
+  /** Appends a revision sample. It must not be called while a revision is incomplete. */
   async appendSample({ time, ...sample }: RevisionSample): Promise<void> {
     await this.#openSegment.append(encodeFrame(frameKind.sample, time, [encodeSample(sample)]))
     this.#markComplete(this.lastRevision)
   }
 
-  /** Not between the parts of a revision, either. */
+  /** Appends lease TTLs. It must not be called while a revision is incomplete. */
   async appendLeases(ttls: ReadonlyMap<bigint, number>): Promise<void> {
     await this.#openSegment.append(
       encodeFrame(frameKind.leases, this.#wall(), [encodeLeases(ttls)]),
@@ -138,7 +148,10 @@ export class ChainWriter {
     this.#markComplete(this.lastRevision)
   }
 
-  /** Throws LostWritesError, and then goes on in another file behind what was synced before. */
+  /**
+   * Syncs the current segment. After a LostWritesError, writing must resume in a new segment from
+   * the last synced revision.
+   */
   async sync(): Promise<void> {
     const [file, extent] = [this.#file, this.#completeExtent]
     if (file === undefined) return
@@ -149,7 +162,7 @@ export class ChainWriter {
       this.#completeExtent = this.#syncedExtent
       this.#file = undefined
       await file.close()
-      // A bucket has tried for long enough.
+      // A bucket store has already retried, so its error is final.
       if (this.#store.syncsAutomatically) throw error
       throw new LostWritesError(`cannot sync ${file.name}`, { cause: error })
     }
@@ -171,11 +184,11 @@ export class ChainWriter {
     this.#completeExtent = { file, size, lastRevision: last }
   }
 
-  /** What counts of the last file, lastingly. */
+  /** Makes the last segment durable and returns its valid extent. */
   async #finishSegment(): Promise<SegmentExtent | undefined> {
     if (this.#file !== undefined) await this.sync()
     else if (this.#completeExtent !== undefined) {
-      // A process that was killed may have left it to the system to write.
+      // A killed process may have left unsynced data in the page cache.
       await using handle = await this.#store.open(this.#completeExtent.file)
       await handle.sync()
     }

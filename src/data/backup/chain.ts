@@ -1,9 +1,10 @@
-// chain.ts: how the files of a backup belong together. Each file of changes names the one before it
-// and how much of that one counts; where that does not fit, changes are missing, and a new run
-// begins. A run can be read from its first snapshot on.
+// This module reads how the files of a backup fit together. The header of each segment (a file of
+// changes) names the previous segment and its valid size. Segments that follow each other without a
+// gap form a run; where changes are missing, a new run starts. A run can be read from its first
+// snapshot onward.
 //
-//     run 1                                       run 2, after an absence
-//     changes 1 ──► changes 3 ──► changes 4       changes 5 ──► changes 7
+//     run 1                                       run 2, after a gap
+//     segment 1 ──► segment 3 ──► segment 4       segment 5 ──► segment 7
 //                   snapshot 2                                  snapshot 6
 
 import { missingFileText } from './bucket-layout.js'
@@ -18,36 +19,44 @@ import {
 } from './segment-header.js'
 import type { Store, StoredFile } from './store.js'
 
+/** A `.changes` file, which holds consecutive revisions of one history. */
 export interface Segment {
   readonly name: string
   readonly header: SegmentHeader
-  /** When it was begun. */
+  /** The time at which the segment was started, in milliseconds since the Unix epoch. */
   readonly time: number
-  /** Bytes that count. */
+  /** The number of valid bytes. */
   readonly end: number
-  /** The last revision that is complete; `begin.after` when there is none. */
+  /** The last complete revision, or `header.after` if the segment has none. */
   readonly last: number
-  /** Of the last file, which was read for that. */
+  /**
+   * The result of scanning the segment. It is present only if no later header records the segment's
+   * extent, as for the last segment.
+   */
   readonly scan?: SegmentScan
 }
 
-/** Files without a hole between them, all of one history. */
+/** Consecutive segments of one history with no revisions missing between them. */
 export interface Run {
   readonly segments: readonly Segment[]
-  /** Those that are there, the oldest first. */
+  /** The snapshots of the run whose files still exist, oldest first. */
   readonly snapshots: readonly SnapshotInfo[]
 }
 
+/** The structure of a whole backup. */
 export interface Chain {
-  /** Everything in the store that has a name of ours. */
+  /** All files in the store that are named like backup files. */
   readonly stored: readonly StoredFile[]
-  /** The oldest first. */
+  /** The runs, oldest first. */
   readonly runs: readonly Run[]
-  /** What is not as the files say, for a person. */
+  /** Human-readable descriptions of files that are missing or have the wrong size. */
   readonly problems: readonly string[]
 }
 
-/** Throws NewerFormatError, and CorruptionError for a first frame that is none. */
+/**
+ * Reads the structure of the backup. Throws NewerFormatError, or CorruptionError if a segment
+ * header is invalid.
+ */
 export async function readChain(store: Store): Promise<Chain> {
   const stored = await listBackupFiles(store)
   const missingText = missingFileText(store.name)
@@ -80,7 +89,7 @@ export async function readChain(store: Store): Promise<Chain> {
     else if (size !== undefined || hasSnapshot(runs)) problems.push(problem)
     else oldestSnapshotProblem = problem
   }
-  // The oldest ones are taken away on purpose, but not all.
+  // Pruning removes the oldest snapshots on purpose, but it never removes all of them.
   if (oldestSnapshotProblem !== undefined && !hasSnapshot(runs))
     problems.push(oldestSnapshotProblem)
   return { stored, runs, problems }
@@ -91,7 +100,7 @@ const hasSnapshot = (runs: readonly Run[]): boolean =>
 
 async function listBackupFiles(store: Store): Promise<readonly StoredFile[]> {
   let files = await store.list()
-  // Parts that are merged at this moment may look like a hole.
+  // Parts that are being merged right now may look like a gap, so list once more.
   if (files.some(({ missing }) => missing !== undefined)) files = await store.list()
   return files.filter(({ name }) => fileKindOf(name) !== undefined)
 }
@@ -99,14 +108,14 @@ async function listBackupFiles(store: Store): Promise<readonly StoredFile[]> {
 export const lastSegment = ({ runs }: Pick<Chain, 'runs'>): Segment | undefined =>
   runs.at(-1)?.segments.at(-1)
 
-/** A file that will not change any more. */
+/** A snapshot or segment that will not change any more. */
 export interface FinishedFile {
   readonly name: string
-  /** Bytes that count. */
+  /** The number of valid bytes. */
   readonly size: number
 }
 
-/** Snapshots, and all files of changes but the last one. */
+/** Returns all snapshots, and all segments except the last one. */
 export const finishedFiles = (runs: readonly Run[]): FinishedFile[] => [
   ...runs.flatMap(({ snapshots }) => snapshots.map(({ file: name, size }) => ({ name, size }))),
   ...runs
@@ -116,7 +125,10 @@ export const finishedFiles = (runs: readonly Run[]): FinishedFile[] => [
 
 type SegmentStart = Pick<Segment, 'name' | 'header' | 'time'>
 
-/** Without those that were only just made when a process was killed. */
+/**
+ * Reads the header of each segment. Segments without one, whose writer was killed just after
+ * creating them, are skipped.
+ */
 async function readSegmentHeaders(
   store: Store,
   stored: readonly StoredFile[],
@@ -133,10 +145,10 @@ async function readSegmentHeaders(
   return segments
 }
 
-/** At a time: in a bucket, each takes as long as a megabyte. */
+/** Headers are read concurrently because an S3 round trip costs as much as reading 1 MB. */
 const headerReadConcurrency = 32
 
-/** More than a first frame takes. */
+/** This is more than the size of a header frame. */
 const headerReadBytes = 4096
 
 async function readSegmentHeader(
@@ -159,7 +171,10 @@ async function readSegmentHeader(
   return undefined
 }
 
-/** The next file knows; of the last one it has to be looked for. */
+/**
+ * Returns the extent of a segment from the header of the next one, or by scanning it if no header
+ * records it.
+ */
 async function findExtent(
   store: Store,
   { name, header }: SegmentStart,
@@ -177,7 +192,10 @@ function isContinuation({ header }: Segment, before: Segment): boolean {
   return isNext && after === before.last
 }
 
-/** A follower says itself where changes are lost; it does not lose files. */
+/**
+ * Reports a missing segment file. A gap in revisions that the backup agent itself recorded is not
+ * corruption.
+ */
 function missingSegmentProblems(
   { name, header }: Segment,
   before: Segment,
@@ -190,14 +208,14 @@ function missingSegmentProblems(
 interface SegmentScan {
   readonly end: number
   readonly last: number
-  /** The newest that the file has, or was begun with. */
+  /** The newest revision sample in the segment or its header. */
   readonly sample: RevisionSample | undefined
-  /** The newest one that the changes have reached. */
+  /** The newest sample whose revision the stored changes have reached. */
   readonly reached: RevisionSample | undefined
   readonly seekPoints: readonly SeekPoint[]
 }
 
-/** Reads a file up to the last revision that is complete. */
+/** Scans a segment up to its last complete revision. */
 async function scanSegment(
   store: Store,
   name: string,
@@ -210,7 +228,7 @@ async function scanSegment(
   let time = 0
   for await (const chunk of readFrameChunks(handle, { file: `${store.name}/${name}` })) {
     const { end: position } = scan
-    // A revision may have begun in the piece before.
+    // Add a seek point only if no revision continues from the previous chunk.
     if (position === chunk.position) {
       seekPoints.push({ position, time, last: scan.last, sample: scan.sample })
     }
@@ -232,7 +250,9 @@ function scanChunk(chunk: FrameChunk, before: SegmentScan): Omit<SegmentScan, 's
   return { end, last, sample, reached }
 }
 
-/** Both revisions in eight bytes each. */
+/**
+ * Encodes the content of a sample frame: the revision and the compaction revision, 8 bytes each.
+ */
 export function encodeSample({ revision, compacted }: Omit<RevisionSample, 'time'>): Buffer {
   const content = Buffer.allocUnsafe(16)
   content.writeBigInt64LE(BigInt(revision), 0)
@@ -240,6 +260,7 @@ export function encodeSample({ revision, compacted }: Omit<RevisionSample, 'time
   return content
 }
 
+/** Decodes the sample frame whose content starts at offset `from` of `bytes`. */
 export function decodeSample(
   bytes: Buffer,
   { time, from }: { time: number; from: number },

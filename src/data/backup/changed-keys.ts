@@ -1,6 +1,6 @@
-// changed-keys.ts: which keys were changed between two revisions of a backup, so that these two can
-// be compared by them alone. Of a finished file its index tells them: the changes of hours need not
-// be read.
+// This module finds the keys that changed between two revisions of a backup, so that a comparison
+// of the two revisions needs to read only those keys. Where possible it uses the key index of a
+// segment (a file of changes) instead of reading hours of changes.
 import type { Change } from '../../protocol/etcd/key-value-view.js'
 import { type Interval, isInInterval } from '../snapshot/interval.js'
 import { keyAt } from '../snapshot/key-bucket.js'
@@ -13,15 +13,15 @@ import type { Store } from './store.js'
 
 interface ChangeQuery {
   readonly interval: Interval
-  /** The first change that counts is of the next revision. */
+  /** Only changes after this revision are included. */
   readonly after: number
   readonly to: number
   readonly maxKeys: number
 }
 
 /**
- * With a character for each byte. Undefined: the backup does not have all of the changes, or they
- * are of more keys.
+ * Returns the changed keys as latin1 strings, or undefined if the backup lacks some of the changes
+ * or more than `maxKeys` keys changed.
  */
 export async function changedKeys(
   store: Store,
@@ -41,7 +41,10 @@ export async function changedKeys(
   return keys
 }
 
-/** Those with the changes behind one revision and up to another. Undefined: some are missing. */
+/**
+ * Returns the segments that hold the changes in the revision range (`after`, `to`], or undefined if
+ * some changes are missing.
+ */
 export function segmentsBetween(
   runs: readonly Run[],
   { after, to }: Pick<ChangeQuery, 'after' | 'to'>,
@@ -53,7 +56,10 @@ export function segmentsBetween(
   return run?.segments.filter((segment) => segment.last > after && segment.header.after < to)
 }
 
-/** The changes themselves, by revision. */
+/**
+ * Yields the changes to keys in `interval` in the revision range (`after`, `to`], in revision
+ * order.
+ */
 export async function* changesBetween(
   store: Store,
   segments: readonly Segment[],
@@ -80,7 +86,8 @@ async function* changedKeysInSegment(
   { interval, after, to }: ChangeQuery,
 ): AsyncGenerator<string, void, undefined> {
   const { name, header, end, last } = segment
-  // An index does not say when a key was deleted.
+  // An index does not record when a key was deleted, so it can be used only if the whole segment is
+  // in the range.
   const isFullyInRange = header.after >= after && last <= to
   const index = isFullyInRange ? await openIndex(store, { name, size: end }) : undefined
   try {

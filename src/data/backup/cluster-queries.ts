@@ -1,5 +1,5 @@
-// cluster.ts: what a follower asks of a cluster beside its changes: where it is, what was
-// compacted, who may do what, and how long leases live.
+// This module holds the queries that the backup agent sends to a cluster besides watching it: its
+// identity and revision, its last compaction, its authentication state, and the TTLs of leases.
 
 import type { Connection } from '../../connection/connection.js'
 import { openEnd } from '../../connection/key-range.js'
@@ -10,26 +10,32 @@ import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import type { Segment } from './chain.js'
 import type { AuthState } from './segment-header.js'
 
+/** The parts of a connection that the backup agent uses. */
 export type BackupConnection = Pick<
   Connection,
   'changeStream' | 'snapshot' | 'rangeRaw' | 'maintenance' | 'auth' | 'lease' | 'watch'
 >
 
+/** Identifies a cluster and how far its history has advanced. */
 export interface ClusterPosition {
-  /** ID of the cluster, in hexadecimal. */
+  /** The cluster ID, in hexadecimal. */
   readonly cluster: string
   readonly revision: number
+  /**
+   * The applied Raft index minus the revision. It never decreases unless the cluster was restored
+   * from a snapshot.
+   */
   readonly appliedIndexOffset: number
 }
 
-/** A cluster that serves answers within this, or after an election. */
+/** A working cluster responds within this time, even if it has to elect a leader first. */
 const requestTimeoutMs = 5000
 
-/** What a backup has of a cluster. */
+/** How far a backup has recorded a cluster. See `ClusterPosition` for the first two fields. */
 export interface RecordedPosition {
   readonly cluster: string
   readonly appliedIndexOffset: number
-  /** The last revision that is complete. */
+  /** The last complete revision in the backup. */
   readonly last: number
 }
 
@@ -39,7 +45,10 @@ export const recordedPositionOf = ({ header, last }: Segment): RecordedPosition 
   last,
 })
 
-/** Why a cluster has another history than that was followed; undefined: it may well be the same. */
+/**
+ * Returns the reason why the cluster's history differs from the one in the backup, or undefined if
+ * it may be the same.
+ */
 export function historyMismatch(
   { cluster, last, appliedIndexOffset }: RecordedPosition,
   current: ClusterPosition,
@@ -52,17 +61,17 @@ export function historyMismatch(
 }
 
 interface PositionQuery {
-  /** One that the cluster has reached. */
+  /** A revision that the cluster is known to have reached. */
   revision: number
   recorded: RecordedPosition | undefined
-  /** After so many it is another history. */
+  /** The history is taken to be different after this many mismatching status responses. */
   maxSamples?: number
 }
 
 /**
- * A member reads its position in the log first and its revision afterwards, may be behind, and has
- * to read its log again when it was restarted: so it may tell less than is known of the cluster for
- * a moment, and is asked again.
+ * Returns the cluster's position. A member can briefly report less than the backup has recorded: it
+ * reads its applied index before its revision, it may lag, and it replays its log after a restart.
+ * The request is therefore repeated while the position does not match `recorded`.
  */
 export async function fetchClusterPosition(
   { connection, clock }: { connection: Pick<BackupConnection, 'maintenance'>; clock: Clock },
@@ -84,7 +93,10 @@ export async function fetchClusterPosition(
 
 const sampleIntervalMs = 100
 
-/** Asks a majority: nothing that was acknowledged before the call is missing. */
+/**
+ * Returns the current revision by a linearizable read, so it includes every write acknowledged
+ * before the call.
+ */
 export async function fetchRevision(
   connection: BackupConnection,
   signal: AbortSignal,
@@ -94,7 +106,10 @@ export async function fetchRevision(
   return Number(summarizeRange(response).metadata.header?.revision)
 }
 
-/** The revision of the last compaction, given that of an earlier one; -1: there was none. */
+/**
+ * Returns the revision of the last compaction, or -1 if there was none. `knownRevision` is that of
+ * an earlier compaction.
+ */
 export async function fetchCompactRevision(
   connection: BackupConnection,
   knownRevision: number,
@@ -108,7 +123,7 @@ export async function fetchCompactRevision(
   } catch (error) {
     if (!(error instanceof EtcdError) || error.code !== 'compacted') throw error
   }
-  // Only a watch is told the revision, and that at once.
+  // Only a watch reports the compaction revision, and it does so immediately.
   for await (const response of connection.watch(
     { key: openEnd, start_revision: '1' },
     { signal },
@@ -119,7 +134,10 @@ export async function fetchCompactRevision(
   return knownRevision
 }
 
-/** Undefined: this version does not say. */
+/**
+ * Returns the authentication state, or undefined if the request fails, as on etcd versions without
+ * AuthStatus.
+ */
 export async function fetchAuthState(
   connection: BackupConnection,
   signal: AbortSignal,
@@ -133,7 +151,7 @@ export async function fetchAuthState(
   }
 }
 
-/** Seconds that leases were granted for; those that are gone are left out. */
+/** Returns the granted TTL of each lease in seconds, omitting leases that no longer exist. */
 export async function fetchLeaseTtls(
   connection: BackupConnection,
   leases: readonly bigint[],
@@ -150,7 +168,9 @@ export async function fetchLeaseTtls(
   return ttls
 }
 
-/** What etcd has an answer for will be the same next time. */
+/**
+ * Treats an error from etcd itself as an expired lease, because a retry would get the same error.
+ */
 function expiredIfEtcdError(error: unknown): { grantedTTL: string } {
   if (error instanceof EtcdError) return { grantedTTL: '0' }
   throw error

@@ -1,9 +1,9 @@
-// file-names.ts: how the files of a backup are called: a number that only rises, so that names sort
-// in the order of their making, and the time for whoever looks into the folder.
+// This module names the files of a backup. A name consists of a sequence number, so that names sort
+// in order of creation, and a timestamp for people who browse the directory.
 //
-//     00000012-20261223T140501Z.db           a snapshot file, as `snapshot save` makes it
-//     00000013-20261223T140503Z.changes      what changed from then on
-//     00000012-20261223T140501Z.db.keys      the keys of a finished file, in order
+//     00000012-20261223T140501Z.db           a snapshot, as written by `snapshot save`
+//     00000013-20261223T140503Z.changes      a segment: the changes from that time on
+//     00000012-20261223T140501Z.db.keys      a key index: the sorted keys of a finished file
 import type { StoredFile } from './store.js'
 
 const fileNamePattern = /^(\d{8})-\d{8}T\d{6}Z\.(db|changes|(?:db|changes)\.(keys))$/
@@ -15,21 +15,24 @@ export function fileName(sequenceNumber: number, timeMs: number, kind: FileKind)
   return `${String(sequenceNumber).padStart(8, '0')}-${timestamp}.${kind}`
 }
 
-/** Undefined for the name of something else. */
+/** Returns the sequence number of a backup file, or undefined for any other name. */
 export function sequenceNumberOf(name: string): number | undefined {
   const [, digits] = fileNamePattern.exec(name) ?? []
   return digits === undefined ? undefined : Number(digits)
 }
 
+/** Returns the kind of a backup file, or undefined for any other name. */
 export function fileKindOf(name: string): FileKind | undefined {
   const [, , kind, keys = kind] = fileNamePattern.exec(name) ?? []
   return keys as FileKind | undefined
 }
 
-/** The file with the keys of another one. */
+/** Returns the name of the key index for the file `name`. */
 export const indexFileName = (name: string): string => `${name}.keys`
 
-/** The other one; of any other file its own name. */
+/**
+ * Returns the name of the file that a key index belongs to. Any other name is returned unchanged.
+ */
 export const indexedFileName = (name: string): string => name.replace(/\.keys$/, '')
 
 export const nextSequenceNumber = (files: readonly StoredFile[]): number =>

@@ -1,10 +1,11 @@
-// frames.ts: a file of changes is frames, one behind the other. docs/formats.md has the grammar.
+// This module encodes and reads frames, the units that segments (`.changes` files) and key indexes
+// consist of. docs/formats.md has the full grammar.
 //
-//     size:u32  crc:u32  kind:u8  time:u48  content          size: of all that comes after crc
+//     size:u32  crc:u32  kind:u8  time:u48  content          size counts everything after crc
 //
-// A frame is there as a whole or not at all: what follows the last one that checks out is what a
-// killed process left, and means nothing. Numbers are little-endian, times are milliseconds since
-// 1970 by the clock of the follower.
+// A frame is valid entirely or not at all: any bytes after the last frame with a correct checksum
+// were left by a killed process and are ignored. Integers are little-endian. Times are milliseconds
+// since the Unix epoch on the backup agent's clock.
 import assert from 'node:assert'
 import type { FileHandle } from '../../platform/files.js'
 import { crc32c } from '../../storage/crc32c.js'
@@ -12,17 +13,20 @@ import { CorruptionError } from '../../storage/errors.js'
 import { missingFileText } from './bucket-layout.js'
 
 export const frameKind = {
-  /** JSON: what the file continues. The first frame, and only that. */
+  /** The segment header, as JSON. It is the first frame of a segment and appears nowhere else. */
   header: 0x42,
-  /** Records of the `key` bucket. Its last revision is complete. */
+  /** Records of etcd's `key` bucket. The last revision in the frame is complete. */
   changes: 0x43,
-  /** The same, and more of the last revision may follow. */
+  /** Like `changes`, but more records of the last revision may follow. */
   partialChanges: 0x50,
-  /** At this time the cluster was at that revision. */
+  /** A revision sample: the cluster's revision at the time of the frame. */
   sample: 0x48,
-  /** Seconds that leases were granted for. */
+  /** The granted TTLs of leases, in seconds. */
   leases: 0x4c,
-  /** Keys in order, and where they stand: key-index.ts. */
+  /**
+   * Sorted keys with the offsets of their records. This kind and the next two appear only in key
+   * indexes.
+   */
   keys: 0x4b,
   directory: 0x44,
   end: 0x45,
@@ -31,13 +35,17 @@ export const frameKind = {
 export interface Frame {
   readonly kind: number
   readonly time: number
-  /** Where its content stands in the bytes of the piece. */
+  /**
+   * The offset of the frame's content in the bytes of its chunk. `to` is the end of the content.
+   */
   readonly from: number
   readonly to: number
 }
 
 export const frameHeaderSize = 15
-/** Size and checksum, which neither of them covers. */
+/**
+ * The size of the `size` and `crc` fields, which are covered by neither the size nor the checksum.
+ */
 const framePrefixSize = 8
 
 export function encodeFrame(kind: number, time: number, content: readonly Uint8Array[]): Buffer[] {
@@ -54,10 +62,10 @@ export function encodeFrame(kind: number, time: number, content: readonly Uint8A
   return [header, ...content.map((part) => Buffer.from(part.buffer, part.byteOffset, part.length))]
 }
 
-/** Whole frames that were read together. */
+/** Complete frames that were read together. */
 export interface FrameChunk {
   readonly bytes: Buffer
-  /** Of the first byte, in the file. */
+  /** The file offset of the first byte. */
   readonly position: number
   readonly frames: readonly Frame[]
 }
@@ -65,17 +73,23 @@ export interface FrameChunk {
 const defaultChunkSize = 1024 * 1024
 
 export interface ReadFramesOptions {
-  /** Path for messages. */
+  /** The path to show in error messages. */
   file: string
-  /** Up to here every frame must be right; undefined: up to the first one that is not. */
+  /**
+   * Every frame up to this offset must be valid. If it is undefined, reading stops at the first
+   * invalid frame.
+   */
   end?: number | undefined
-  /** Where a frame begins; the first byte if it is left out. */
+  /** The offset of the first frame to read. Defaults to 0. */
   start?: number | undefined
-  /** Bytes to read at a time. */
+  /** The number of bytes to read at a time. */
   chunkSize?: number
 }
 
-/** Reads a file from there to its end. Throws CorruptionError. */
+/**
+ * Reads the frames of a file in chunks. Throws CorruptionError if the bytes before `end` are
+ * missing or invalid.
+ */
 export async function* readFrameChunks(
   handle: FileHandle,
   { file, end, start = 0, chunkSize = defaultChunkSize }: ReadFramesOptions,
@@ -109,7 +123,10 @@ export async function* readFrameChunks(
   }
 }
 
-/** The content of the one frame that fills these bytes. Throws CorruptionError. */
+/**
+ * Returns the content of the single frame that occupies the offsets [`from`, `to`). Throws
+ * CorruptionError.
+ */
 export async function readFrame(
   handle: FileHandle,
   { file, from, to, kind }: { file: string; from: number; to: number; kind: number },
@@ -125,7 +142,10 @@ export async function readFrame(
   throw new CorruptionError('backup', { file, offset: from, expected, found: 'something else' })
 }
 
-/** Frames from the first byte on, where they end, and what the next one needs, if it says so. */
+/**
+ * Parses the valid frames at the start of `bytes`. Also returns the offset at which they end and,
+ * if the next frame is cut off, the number of bytes that it needs.
+ */
 function parseFrames(bytes: Buffer): { frames: Frame[]; to: number; needed: number | undefined } {
   const frames: Frame[] = []
   let offset = 0

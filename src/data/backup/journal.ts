@@ -1,5 +1,8 @@
-// journal.ts: what a follower has on disk, and where it goes on. Whatever is written waits for what
-// was written before it, and for room if the disk is full: nothing is given up for lack of it.
+// `Journal` tracks what the backup agent has written to a backup and where it has to resume. Writes
+// run one at a time, in order. If the disk is full they wait for free space, so nothing is dropped.
+//
+// A history is one unbroken sequence of a cluster's revisions, a segment is a file of changes, and
+// a run is a sequence of segments with no revisions missing.
 
 import { pause } from '../../connection/retry.js'
 import type { Clock } from '../../platform/clock.js'
@@ -24,51 +27,63 @@ export interface JournalDeps {
   readonly clock: Clock
   readonly random: Random
   readonly signal: AbortSignal
-  /** Tells a person on call what happens. */
+  /** Logs a message for the operator. */
   log(text: string): void
 }
 
-/** Of a history, up to a revision. */
+/** The point at which a backup ends: its history and its last complete revision. */
 export interface BackupPosition extends RecordedPosition {
   readonly history: string
-  /** The first revision behind this one begins the run, as chain.ts calls it. */
+  /** The current run starts with the first revision after this one. */
   readonly runAfter: number
   readonly checksums: LastRevisionChecksums | undefined
   readonly sample: RevisionSample | undefined
-  /** The newest of the run. */
+  /** The newest snapshot of the current run. */
   readonly snapshot: SnapshotInfo | undefined
-  /** Bytes of changes since that was taken. */
+  /** The number of bytes of changes written since `snapshot` was taken. */
   readonly changedBytes: number
 }
 
-/** A place that readers know, and the newest time that its changes have reached. */
+/**
+ * The position that is visible to readers. `reached` is the newest revision sample that the stored
+ * changes cover.
+ */
 export type BackupProgress = Pick<BackupPosition, 'runAfter' | 'last' | 'sample' | 'snapshot'> & {
   readonly reached: RevisionSample | undefined
 }
 
-/** Not in the bucket yet. While that is away for long, the first ones and the last are kept. */
+/**
+ * Limits the progress entries that wait for an upload. During a long bucket outage, the oldest
+ * entries and the newest one are kept.
+ */
 const maxPendingProgress = 1000
 
-/** Long enough to be worth a file, short enough to be read in a moment. */
+/**
+ * A new segment is started above this size, which is large enough to be worth a file and small
+ * enough to read quickly.
+ */
 export const maxSegmentBytes = 64 * 1024 * 1024
 const diskFullRetryMs = 1000
 const historyIdBytes = 8
 
 export class Journal {
-  /** Undefined before the first history. */
+  /** Undefined until the first history is started. */
   position: BackupPosition | undefined
-  /** Files that may have no index: see key-index.ts. */
+  /** Finished files that may not have a `KeyIndex` yet. */
   readonly unindexed: FinishedFile[]
   readonly #deps: JournalDeps
   readonly #writer: ChainWriter
-  /** Of the revision that was written last, all changes have come. */
+  /** Whether all changes of the last written revision have been written. */
   #isRevisionComplete = true
   #checksums: LastRevisionChecksums | undefined
   #hasOpenSegment = false
   #pendingSnapshot: SnapshotInfo | undefined
   #queue: Promise<unknown> = Promise.resolve()
   #progress: BackupProgress | undefined
-  /** Comes next, as soon as so many bytes of the file are there. */
+  /**
+   * Progress entries that become visible once `size` bytes of the current segment have been
+   * uploaded.
+   */
   readonly #pendingProgress: { size: number; progress: BackupProgress }[] = []
 
   static async open(deps: JournalDeps): Promise<Journal> {
@@ -86,7 +101,7 @@ export class Journal {
     this.unindexed = recentFiles(chain)
   }
 
-  /** What readers find now; undefined before the cluster has told where it is. */
+  /** The progress that readers can see now, or undefined before the first revision sample. */
   get progress(): BackupProgress | undefined {
     while (
       (this.#pendingProgress[0]?.size ?? Number.POSITIVE_INFINITY) <= this.#writer.uploadedSize
@@ -96,7 +111,10 @@ export class Journal {
     return this.#progress
   }
 
-  /** Goes on where the backup ends, or begins a history or a run there when it cannot. */
+  /**
+   * Resumes where the backup ends. Starts a new history if `isSameHistory` is false, and a new run
+   * if revisions are missing.
+   */
   async resume(
     clusterPosition: ClusterPosition,
     { isSameHistory, hasAllRevisions }: { isSameHistory: boolean; hasAllRevisions: boolean },
@@ -126,13 +144,13 @@ export class Journal {
   }
 
   /**
-   * Resolves when it is written, which is before it is synced. Of what is not whole, all is of one
-   * revision.
+   * Resolves when the batch is written, but not yet synced. An incomplete batch must contain only
+   * one revision.
    */
   write({ changes, isComplete }: ChangeBatch): Promise<void> {
     return this.#enqueue(async () => {
       const position = this.#requiredPosition
-      // Whether a part was the last one of its revision shows only in what comes next.
+      // Only the next batch shows whether an incomplete batch was in fact the end of its revision.
       checkConsecutive(
         this.#isRevisionComplete ? position.last : (this.#checksums?.revision ?? position.last),
         changes,
@@ -178,7 +196,7 @@ export class Journal {
     return this.#enqueue(() => this.#writer.create('db'))
   }
 
-  /** Names a snapshot that is finished, at the next chance. */
+  /** Records a completed snapshot in the header of a new segment, as soon as one can be started. */
   addSnapshot(snapshot: SnapshotInfo): Promise<void> {
     return this.#enqueue(async () => {
       this.#pendingSnapshot = snapshot
@@ -186,7 +204,7 @@ export class Journal {
     })
   }
 
-  /** What is written from now on is of another history. */
+  /** Discards the position, so that the next `resume` starts a new history. */
   abandonHistory(): void {
     this.position = undefined
   }
@@ -207,7 +225,8 @@ export class Journal {
 
   async #startSegment(position: BackupPosition): Promise<void> {
     const { history, cluster, appliedIndexOffset, last: after, sample } = position
-    // One of an earlier run would not reach to this one.
+    // Ignore a snapshot from an earlier run, because the changes between it and this run are
+    // missing.
     const finished = this.#pendingSnapshot
     const snapshot = finished && finished.revision >= position.runAfter ? finished : undefined
     const header = {
@@ -219,7 +238,7 @@ export class Journal {
       ...(snapshot && { snapshot }),
     }
     const previous = await this.#retryWhileFull(() => this.#writer.startSegment(header))
-    // The file before this one is there as a whole.
+    // The previous segment is now completely stored.
     this.#progress = this.#pendingProgress.splice(0).at(-1)?.progress ?? this.#progress
     if (previous !== undefined) this.unindexed.push({ name: previous.file, size: previous.size })
     if (snapshot !== undefined) this.unindexed.push({ name: snapshot.file, size: snapshot.size })
@@ -234,7 +253,7 @@ export class Journal {
     const result = this.#queue.then(task).catch((error) => {
       const { position } = this
       if (error instanceof LostWritesError) {
-        // What the next watch would be compared with may be lost, too.
+        // The revision that the checksums describe may have been lost too.
         this.position = position && {
           ...position,
           last: this.#writer.lastRevision,
@@ -265,7 +284,10 @@ export class Journal {
   }
 }
 
-/** Revisions have no holes, so what is missing shows. */
+/**
+ * Throws if a revision was skipped. Revisions are consecutive, so a gap means that changes are
+ * missing.
+ */
 function checkConsecutive(previousRevision: number, changes: readonly Change[]): void {
   let last = previousRevision
   for (const { revision } of changes) {
@@ -274,7 +296,10 @@ function checkConsecutive(previousRevision: number, changes: readonly Change[]):
   }
 }
 
-/** Snapshots that no file names were under way when the follower was killed. */
+/**
+ * Removes snapshots that no segment header names: they were being written when the backup agent was
+ * killed.
+ */
 async function removeUnfinishedSnapshots(store: Store, { stored, runs }: Chain): Promise<void> {
   const referenced = new Set(
     runs.flatMap(({ segments }) => segments.map((file) => file.header.snapshot?.file)),
@@ -284,7 +309,7 @@ async function removeUnfinishedSnapshots(store: Store, { stored, runs }: Chain):
   }
 }
 
-/** The last snapshot, and what is finished since then. */
+/** Returns the last snapshot and the segments that were finished after it. */
 function recentFiles({ runs }: Chain): FinishedFile[] {
   const { snapshots = [], segments = [] } = runs.at(-1) ?? {}
   const snapshot = snapshots.at(-1)

@@ -1,5 +1,6 @@
-// past.ts: everything that a backup knows of some keys, over all snapshots and absences: what the
-// oldest snapshot still tells, and each change since then with the time at which it came.
+// This module reads everything that a backup has recorded about a range of keys, across all
+// snapshots and gaps: the history that the oldest snapshot still contains, and then every later
+// change with the time at which it happened.
 import { type Change, KeyValueView } from '../../protocol/etcd/key-value-view.js'
 import { decodeRevision, revisionKeySize, tombstoneKeySize } from '../../storage/schema.js'
 import { readRecordChanges } from '../snapshot/changes.js'
@@ -18,11 +19,14 @@ import type { Store } from './store.js'
 
 export interface KeyHistoryOptions {
   interval: Interval
-  /** The last revision that is wanted. */
+  /** The last revision to include. */
   revision: number
 }
 
-/** `runs` are all of one history, the oldest first. */
+/**
+ * Yields the changes to the keys in revision order. `runs` must belong to one history and be sorted
+ * oldest first.
+ */
 export async function* readKeyHistory(
   store: Store,
   runs: readonly Run[],
@@ -63,7 +67,10 @@ export async function* readKeyHistory(
 
 const maxIndexedKeys = 1000
 
-/** By the index of a snapshot. Undefined: there are many keys, or some have several changes. */
+/**
+ * Reads the changes through the snapshot's key index. Returns undefined if there is no usable
+ * index, there are too many keys, or a key has more than one change.
+ */
 async function readChangesByIndex(
   records: Records,
   interval: Interval,
@@ -78,12 +85,12 @@ async function readChangesByIndex(
   const changes: (Change & { sub: number })[] = []
   for (const entry of entries) {
     const { offset, size, isDeletion } = entry
-    // The revision stands in front of the record.
+    // The revision is stored immediately before the record.
     const revisionSize = isDeletion ? tombstoneKeySize : revisionKeySize
     const bytes = await records.read(offset - revisionSize, revisionSize + size)
     checkRecord(bytes.subarray(revisionSize), entry, sorted)
     const { main: revision, sub } = decodeRevision(bytes, 0, revisionSize) ?? { main: 0, sub: 0 }
-    // What is left of a compaction under way.
+    // Skip tombstones left by a compaction that was in progress.
     if (isDeletion && revision <= records.compactRevision) continue
     changes.push({
       revision,
@@ -117,11 +124,14 @@ async function findIndexEntries(
   return [...entries.values()]
 }
 
-/** Whether the next file has changes that the cluster had before that file was begun. */
+/**
+ * Returns whether the cluster already had some changes of the next segment before that segment was
+ * started. The samples that date those changes are then in this segment.
+ */
 const hasSamplesForNext = ({ last }: Segment, next: Segment | undefined): boolean =>
   (next?.header.sample?.revision ?? 0) > last
 
-/** False: its index says that it has no change of these keys. */
+/** Returns false if the segment's index shows that it has no changes in `interval`. */
 async function mayContain(store: Store, { name, end }: Segment, interval: Interval) {
   const index = await openIndex(store, { name, size: end })
   if (index === undefined) return true
@@ -135,8 +145,9 @@ async function mayContain(store: Store, { name, end }: Segment, interval: Interv
 }
 
 /**
- * The newest part of a history that takes so many bytes to read, or else its last snapshot and the
- * changes since then. `since` is when it begins, if there is more.
+ * Returns the newest part of a history that can be read within `maxBytes`, but at least the last
+ * snapshot and the changes after it. If older data is left out, `since` is the time at which the
+ * part starts.
  */
 export function recentPart(
   runs: readonly Run[],
@@ -200,9 +211,12 @@ function* changesInChunk(
   }
 }
 
-/** Between which times changes happened, given that both come in order. */
+/**
+ * Estimates the time window in which each change happened. Samples and changes must both be
+ * supplied in order.
+ */
 class ChangeTimeEstimator {
-  /** The last one before the change, and all after it. */
+  /** The last sample before the current change, and all later ones. */
   readonly #samples: RevisionSample[] = []
 
   add(sample: RevisionSample): void {

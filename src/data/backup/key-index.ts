@@ -1,14 +1,15 @@
-// key-index.ts: the keys of a finished file in order, in a file beside it, so that a listing need
-// not read all that was ever written. Each key stands there once, as its last record in the file
-// says, without its value; a deletion, too.
+// This module writes and reads key indexes. An index is a `.keys` file beside a finished snapshot
+// or segment of a backup. It lists that file's keys in sorted order, so that a key listing need not
+// read every record. Each entry describes the key's last record, without the value; deletions are
+// included.
 //
 //     keys   keys   keys │ keys   keys │ …   directory   end
 //     a…f    f…p    p…z  │ b…k    k…y  │
 //
-// The keys of so many bytes of the file are a table, which fits into memory to be sorted. The
-// directory has the first key of each frame, and the end says where the directory is. It is written
-// when all else is there. Whoever finds no index, a part of one, or one of another size reads the
-// file itself, which says the same.
+// The indexed file is split into tables that are small enough to sort in memory. The directory
+// frame holds the first key of each frame, and the end frame, which is written last, holds the
+// offset of the directory. If the index is missing, incomplete or made for a different file size,
+// readers fall back to the file itself and get the same result.
 import type { FileHandle } from '../../platform/files.js'
 import type { Interval } from '../snapshot/interval.js'
 import { encodeKeyBlock, KeyBlock } from '../snapshot/key-block.js'
@@ -23,26 +24,32 @@ import { encodeFrame, frameHeaderSize, frameKind, readFrame } from './frames.js'
 import { changeBlocks } from './records.js'
 import type { AppendOnlyFile, Store } from './store.js'
 
-/** For each table. Most files of changes fit into one, and it is sorted in 20 MB. */
+/** The number of records per table. Most segments fit into one table, which takes 20 MB to sort. */
 const defaultTableRecords = 400_000
-/** Of the file, for each table: its keys have to fit into memory, too. */
+/**
+ * The most bytes of the indexed file that one table covers, because its keys must also fit into
+ * memory.
+ */
 const maxTableBytes = 96 * 1024 * 1024
 const keysPerFrame = 1024
 const endFrameSize = frameHeaderSize + 8
-/** Raised when older readers would get something wrong. They do without the index. */
+/**
+ * The format version. Increase it for any change that older readers would misinterpret; they then
+ * ignore the index.
+ */
 const format = 1
 
 /** Persisted format: the JSON in the directory frame of a `.keys` file. */
 interface StoredIndexDirectory {
   readonly format: number
-  /** Of the file that it is about. */
+  /** The size of the indexed file. */
   readonly size: number
   readonly tableRecords: number
-  /** Of each table: where its frames begin, and their first keys as latin1. */
+  /** For each table, the offset and the first key (as latin1) of each of its frames. */
   readonly tables: readonly (readonly (readonly [from: number, first: string])[])[]
 }
 
-/** A frame of keys. */
+/** The location and first key of one frame of keys. */
 interface KeyFrame {
   readonly from: number
   readonly to: number
@@ -67,12 +74,12 @@ export class KeyIndex {
     this.#tableRecords = tableRecords
   }
 
-  /** `place` is what the first byte of the file counts as. */
+  /** Returns one sorted key list per table. `baseOffset` is added to the offset of every record. */
   lists(baseOffset: number): KeyList[] {
     return this.#tables.map((frames) => {
       let cached: { part: KeyFrame; block: KeyBlock } | undefined
       const loadBlock = async (frame: KeyFrame): Promise<KeyBlock> => {
-        // Single keys are often asked for in their order.
+        // Reuse the last block, because single keys are often looked up in sorted order.
         if (cached?.part === frame) return cached.block.clone()
         const block = new KeyBlock(await this.#readKeys(frame), baseOffset)
         cached = { part: frame, block }
@@ -88,7 +95,10 @@ export class KeyIndex {
     })
   }
 
-  /** With a character for each byte, and those of each table in order. Throws BrokenListError. */
+  /**
+   * Yields the keys in `interval` as latin1 strings, sorted within each table. Throws
+   * BrokenListError.
+   */
   async *keys(interval: Interval): AsyncGenerator<string, void, undefined> {
     for (const list of this.lists(0)) {
       for await (const block of list(interval)) {
@@ -99,7 +109,10 @@ export class KeyIndex {
     }
   }
 
-  /** Reads all of it, and the file that it is of. Throws CorruptionError. */
+  /**
+   * Returns whether the index matches the indexed file, reading both completely. Throws
+   * CorruptionError.
+   */
   async matches(store: Store, finished: FinishedFile): Promise<boolean> {
     const frames = this.#tables.flat()
     for await (const { content } of buildKeyFrames(store, finished, this.#tableRecords)) {
@@ -124,7 +137,7 @@ export class KeyIndex {
   }
 }
 
-/** Where the key stands, if it is there. */
+/** Returns the position in `frames` of the frame that would contain `key`. */
 function findFrame(frames: readonly KeyFrame[], key: Buffer): number {
   let [low, high] = [0, frames.length - 1]
   while (low < high) {
@@ -135,7 +148,7 @@ function findFrame(frames: readonly KeyFrame[], key: Buffer): number {
   return low
 }
 
-/** Undefined: there is none that fits. */
+/** Opens the index of a file, or returns undefined if there is no valid index for it. */
 export async function openIndex(
   store: Store,
   { name, size }: FinishedFile,
@@ -175,13 +188,13 @@ async function readDirectory(
 }
 
 interface WriteIndexOptions {
-  /** Where the file is read. */
+  /** The store from which the indexed file is read. */
   readStore: Store
   signal: AbortSignal
   tableRecords?: number
 }
 
-/** Unless there is one. */
+/** Writes the index of a finished file, unless a valid one exists. */
 export async function writeIndex(
   store: Store,
   finished: FinishedFile,
@@ -193,7 +206,7 @@ export async function writeIndex(
   const name = indexFileName(finished.name)
   const file = await store.create(name).catch(async (error) => {
     if (error.code !== 'EEXIST') throw error
-    // A follower was killed while it wrote this one.
+    // A backup agent was killed while it wrote this index.
     await store.remove(name)
     return store.create(name)
   })
@@ -239,7 +252,7 @@ interface EncodedKeyFrame {
   readonly isNewTable: boolean
 }
 
-/** What the index of a file has to say. */
+/** Yields the key frames that the index of a file must contain. */
 async function* buildKeyFrames(
   store: Store,
   finished: FinishedFile,
@@ -269,7 +282,7 @@ function* encodeTable(window: KeyWindow): Generator<EncodedKeyFrame, void, undef
   for (let index = 0; index < window.size; index += keysPerFrame) {
     const entries = window.slice(index, Math.min(index + keysPerFrame, window.size))
     const [first] = entries
-    // All of them may be outdated.
+    // All records in this slice may have been superseded.
     if (first === undefined) continue
     yield { content: encodeKeyBlock(entries), first: first.pair.key, isNewTable }
     isNewTable = false

@@ -1,5 +1,6 @@
-// seam.ts: the last revision that a backup has, to be compared with what the cluster says it is. A
-// cluster that was restored goes on with other changes under the same numbers.
+// This module computes checksums of the last revision in a backup. On reconnecting, the backup
+// agent compares them with the same revision in the cluster, because a restored cluster reuses
+// revision numbers for different changes.
 import type { Change } from '../../protocol/etcd/key-value-view.js'
 import { crc32c } from '../../storage/crc32c.js'
 import type { Chain } from './chain.js'
@@ -8,11 +9,11 @@ import type { Store } from './store.js'
 
 export interface LastRevisionChecksums {
   readonly revision: number
-  /** A checksum for each change. */
+  /** One CRC-32C for each change in the revision. */
   readonly sums: readonly number[]
 }
 
-/** The seam after further changes. */
+/** Returns the checksums of the last revision once `changes` have been appended. */
 export function checksumsAfter(
   previous: LastRevisionChecksums | undefined,
   changes: readonly Change[],
@@ -30,7 +31,10 @@ export const checksumsEqual = (
   actual: LastRevisionChecksums | undefined,
 ): boolean => expected.revision === actual?.revision && expected.sums.join() === actual.sums.join()
 
-/** Undefined: there are no changes since the history was begun, or since changes were lost. */
+/**
+ * Reads the checksums from the backup. Returns undefined if there are no changes since the history
+ * started or since the last gap.
+ */
 export async function readLastRevisionChecksums(
   store: Store,
   { runs }: Chain,

@@ -1,7 +1,7 @@
-// leases.ts: how long leases were granted for. No change tells it, so the follower asks when it
-// first meets a lease.
+// This module encodes the frames in which a backup stores the granted TTLs of leases. Watch events
+// do not carry the TTL, so the backup agent requests it when it first sees a lease.
 //
-//     id:i64  seconds:u64          again and again
+//     id:i64  seconds:u64          repeated for each lease
 import { type Frame, frameKind } from './frames.js'
 
 const leaseEntrySize = 16
@@ -17,7 +17,7 @@ export function encodeLeases(ttls: ReadonlyMap<bigint, number>): Buffer {
   return content
 }
 
-/** Adds those of a frame, if it has any. */
+/** Adds the TTLs in a frame to `ttls`. Frames of other kinds are ignored. */
 export function addLeases(
   bytes: Buffer,
   { kind, from, to }: Frame,

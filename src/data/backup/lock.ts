@@ -1,7 +1,8 @@
-// lock.ts: one follower for each backup. The lock of a folder names its process, so that one which
-// was killed holds up nobody on its machine. On another machine a second follower is noticed when
-// it makes a file: writer.ts. In a bucket a follower is known by what it writes, and whoever writes
-// behind another one stops: objects.ts.
+// This module ensures that only one backup agent writes to a backup. In a directory, a lock file
+// names the owning process, so the lock of a killed process does not block others on the same
+// machine; an agent on another machine is detected when `ChainWriter` creates a file. A bucket has
+// no lock: a running agent is detected by its uploads, and an agent stops when a conditional write
+// shows that another one wrote first.
 import path from 'node:path'
 import { pause } from '../../connection/retry.js'
 import type { Files } from '../../platform/files.js'
@@ -16,7 +17,10 @@ import { folderStore, type Store } from './store.js'
 
 const lockFileName = 'follow.lock'
 
-/** Nobody may write here. */
+/**
+ * Thrown when a backup location must not be written to, because it is in use or contains unrelated
+ * files.
+ */
 export class FolderError extends Error {
   override readonly name = 'FolderError'
 }
@@ -26,7 +30,10 @@ export interface LockedStore {
   unlock(): Promise<void>
 }
 
-/** For whoever writes changes. What has other files in it is none of ours. */
+/**
+ * Opens and locks a backup for writing. Throws FolderError if the location is in use or contains
+ * only unrelated files.
+ */
 export async function lockStore(
   location: string,
   { files, bucket }: StoreDeps,
@@ -41,7 +48,7 @@ export async function lockStore(
   )
 }
 
-/** Makes the folder if it is not there. */
+/** Locks a backup directory, creating it if necessary. */
 export async function lockFolder(folder: string, files: Files): Promise<LockedStore> {
   await files.makeDir(folder)
   checkIsBackupOrEmpty(folder, await files.list(folder))
@@ -62,9 +69,16 @@ function checkIsBackupOrEmpty(location: string, names: readonly string[]): void 
   throw new FolderError(`${location} has other files, such as ${names[0]}: name an empty folder`)
 }
 
-/** Longer than a follower is silent, if its bucket answers. */
+/**
+ * Returns a time longer than the interval between the uploads of a running agent whose bucket is
+ * reachable.
+ */
 const livenessWaitMs = (uploadIntervalMs: number): number => 2 * uploadIntervalMs + 2000
 
+/**
+ * Opens a backup in a bucket for writing. If the previous agent left no end marker, this first
+ * waits to see whether it is still uploading.
+ */
 export async function lockBucket(
   bucket: Bucket,
   prefix: string,

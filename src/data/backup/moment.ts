@@ -1,5 +1,6 @@
-// moment.ts: what there was at one revision: the newest snapshot before it, and the changes since.
-// A snapshot that was made later will do, too, as long as it has the history back to then.
+// This module reads the state of a backup at one revision, called a moment. A moment consists of
+// the newest snapshot before the revision and the segments (files of changes) since then. A later
+// snapshot also works if its history has not been compacted past the revision.
 import type { FileHandle, Files } from '../../platform/files.js'
 import type { RecordBlock } from '../snapshot/key-bucket.js'
 import { openRecords, type Records } from '../snapshot/records.js'
@@ -11,17 +12,20 @@ import { changeBlocks } from './records.js'
 import type { SnapshotInfo } from './segment-header.js'
 import type { Store } from './store.js'
 
-/** Where to read a revision from. */
+/** The files needed to read one revision. */
 export interface Moment {
   readonly revision: number
   readonly snapshot: SnapshotInfo
-  /** Those with the changes since the snapshot, the oldest first. */
+  /** The segments with the changes since the snapshot, oldest first. */
   readonly segments: readonly Segment[]
 }
 
+/** Returns the last complete revision of a run, or 0 if it has no segments. */
 export const lastRevisionOf = ({ segments }: Run): number => segments.at(-1)?.last ?? 0
 
-/** Undefined: the backup does not have it. */
+/**
+ * Returns the moment for a revision of a history, or undefined if the backup does not contain it.
+ */
 export function momentAt(
   { runs }: Pick<Chain, 'runs'>,
   { history, revision }: { history: string; revision: number },
@@ -34,7 +38,8 @@ export function momentAt(
       const coversRevision = isAtOrAfter
         ? snapshot.compacted <= revision
         : revision <= lastRevisionOf(run)
-      // The first one behind it is as good as the last one before it.
+      // Use a later snapshot only if nothing has been found yet; it is no better than an earlier
+      // one.
       if (!coversRevision || (isAtOrAfter && moment !== undefined)) continue
       moment = momentFrom(run, snapshot, revision)
     }
@@ -42,13 +47,16 @@ export function momentAt(
   return moment
 }
 
-/** Revisions that are there, both ends included. */
+/** An inclusive range of revisions. */
 export interface RevisionRange {
   readonly from: number
   readonly to: number
 }
 
-/** What the backup has of a history; between two of them it has nothing. */
+/**
+ * Returns the revision ranges of a history that the backup contains. The revisions between them are
+ * lost.
+ */
 export function coverageOf({ runs }: Pick<Chain, 'runs'>, history: string): RevisionRange[] {
   const covered: RevisionRange[] = []
   for (const run of runs) {
@@ -63,7 +71,10 @@ export function coverageOf({ runs }: Pick<Chain, 'runs'>, history: string): Revi
   return covered
 }
 
-/** The same from a certain snapshot on, which has to have that revision or lie before it. */
+/**
+ * Returns the moment for `revision` based on the given snapshot, which must contain the revision or
+ * precede it.
+ */
 export function momentFrom({ segments }: Run, snapshot: SnapshotInfo, revision: number): Moment {
   const needed = segments.filter(({ header, last }) => {
     return last > snapshot.revision && header.after < revision
@@ -71,7 +82,7 @@ export function momentFrom({ segments }: Run, snapshot: SnapshotInfo, revision: 
   return { revision, snapshot, segments: needed }
 }
 
-/** Throws SnapshotError or CorruptionError for files that are damaged. */
+/** Opens the records of a moment. Throws SnapshotError or CorruptionError if a file is damaged. */
 export async function openMomentRecords(store: Store, moment: Moment): Promise<Records> {
   const { snapshot, segments, revision } = moment
   const snapshotFiles: Pick<Files, 'open'> = { open: () => store.open(snapshot.file) }
@@ -122,7 +133,7 @@ export async function openMomentRecords(store: Store, moment: Moment): Promise<R
       for (const { file, baseOffset } of locations) {
         const { name, end, last } = file
         const index = last <= revision ? await openTrackedIndex(name, end) : undefined
-        // The rest has to be later than all lists.
+        // Stop here, because the unindexed records must be newer than all indexed ones.
         if (index === undefined) break
         lists.push(...index.lists(baseOffset))
         indexedCount++
@@ -148,7 +159,10 @@ interface SegmentLocation {
   readonly baseOffset: number
 }
 
-/** Places that a reader remembers go on from the snapshot through all files. */
+/**
+ * Assigns each segment a base offset, so that one offset space covers the snapshot and all
+ * segments.
+ */
 function assignBaseOffsets(start: number, segments: readonly Segment[]): SegmentLocation[] {
   let end = start
   return segments.map((file) => {
@@ -158,10 +172,13 @@ function assignBaseOffsets(start: number, segments: readonly Segment[]): Segment
   })
 }
 
-/** No reader takes the end of one file and the start of the next for neighbours. */
+/**
+ * The gap between files in the offset space, so that readers never treat records of two files as
+ * adjacent.
+ */
 const fileGap = 2 ** 30
 
-/** Seconds that leases were granted for, as the follower was told. */
+/** Returns the granted lease TTLs, in seconds, that the backup agent recorded in the segments. */
 async function readLeaseTtls(
   store: Store,
   segments: readonly Segment[],
@@ -176,12 +193,16 @@ async function readLeaseTtls(
   return ttls
 }
 
-/** The last compaction by then, as far as the follower heard of it; -1: there was none. */
+/**
+ * Returns the revision of the last compaction that the backup agent observed up to the moment, or
+ * -1 if there was none.
+ */
 export async function compactRevisionAt(store: Store, moment: Moment): Promise<number> {
   const { snapshot, segments, revision } = moment
   let compacted = snapshot.compacted
   for (const [index, { name, end }] of segments.entries()) {
-    // What was heard last in a file stands at the beginning of the next one.
+    // The last sample of a segment is repeated in the header of the next one, which saves reading
+    // the segment.
     const lastSample = segments[index + 1]?.header.sample
     if (lastSample !== undefined && lastSample.revision <= revision) {
       compacted = Math.max(compacted, lastSample.compacted)

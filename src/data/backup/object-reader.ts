@@ -1,14 +1,18 @@
-// object-reader.ts: reads a file whose bytes are in one object or in several.
+// `ObjectReader` is a read-only file handle for a backup file that is stored as one or more S3
+// objects. It reads ahead and caches a few chunks.
 
 import type { FileHandle } from '../../platform/files.js'
 import type { Bucket } from '../s3/bucket.js'
 import type { BucketFile } from './bucket-layout.js'
 
-/** The first look is often the only one. Whoever reads on gets more with each request. */
+/**
+ * Read-ahead starts small, because the first read is often the only one, and grows with each
+ * sequential request.
+ */
 const minReadAheadBytes = 16 * 1024
 const maxReadAheadBytes = 8 * 1024 * 1024
 const readAheadGrowth = 4
-/** Pieces that are kept, for whoever goes back and forth. */
+/** The number of chunks that are cached for readers that seek back and forth. */
 const maxCachedChunks = 8
 
 interface Chunk {
@@ -16,12 +20,15 @@ interface Chunk {
   readonly bytes: Buffer
 }
 
-/** `look` finds the parts of the file as they are now. */
+/**
+ * The constructor's `reload` function lists the current parts of the file, which change when they
+ * are merged.
+ */
 export class ObjectReader implements FileHandle {
   readonly #bucket: Bucket
   readonly #reload: () => Promise<BucketFile>
   #file: BucketFile
-  /** The last one that was read comes first. */
+  /** The cached chunks, most recently fetched first. */
   #chunks: Chunk[] = []
   #readAheadBytes = minReadAheadBytes
 
@@ -56,18 +63,19 @@ export class ObjectReader implements FileHandle {
     const to = offset + Math.max(length, this.#readAheadBytes)
     const bytes = await this.#readRange(offset, to).catch(async (error) => {
       if (error.code !== 'ENOENT') throw error
-      // Parts were merged meanwhile. What was merged is there before they go.
+      // The parts have been merged since they were listed. The merged object exists before they are
+      // deleted.
       this.#file = await this.#reload()
       return this.#readRange(offset, to)
     })
     const chunk = { from: offset, bytes }
-    // Whoever reads in order does not come back.
+    // A sequential reader does not return to the previous chunk, so drop it.
     const others = this.#chunks.slice(isSequential ? 1 : 0, maxCachedChunks - 1)
     this.#chunks = [chunk, ...others]
     return chunk
   }
 
-  /** From as many parts as it takes, at once. */
+  /** Reads a byte range, fetching concurrently from all parts that overlap it. */
   async #readRange(from: number, to: number): Promise<Buffer> {
     const reads: Promise<Buffer>[] = []
     let offset = from
@@ -84,7 +92,7 @@ export class ObjectReader implements FileHandle {
     return this.#file.size
   }
 
-  /** What can be read is lasting. */
+  /** Does nothing, because any object that can be read is already durable. */
   async sync(): Promise<void> {}
 
   async close(): Promise<void> {

@@ -1,4 +1,4 @@
-// place.ts: where a backup is: in a folder, or in a bucket under s3://BUCKET/PREFIX.
+// This module opens a backup for reading, given its location: a directory, or s3://BUCKET/PREFIX.
 
 import type { Files } from '../../platform/files.js'
 import type { Bucket } from '../s3/bucket.js'
@@ -6,13 +6,13 @@ import { parseS3Location } from '../s3/location.js'
 import { fileKindOf } from './file-names.js'
 import { folderStore, type Store } from './store.js'
 
-/** What a place is looked up with; the context of a command is one of these. */
+/** Access to the file system and to buckets. A command's context satisfies this interface. */
 export interface StoreDeps {
   readonly files: Files
   bucket(name: string, endpoint?: string): Promise<Bucket>
 }
 
-/** To be read. Whoever writes changes needs lockedStore(). */
+/** Opens the backup at `location` for reading. Use `lockStore` to write changes. */
 export async function openStore(location: string, { files, bucket }: StoreDeps): Promise<Store> {
   const bucketLocation = parseS3Location(location)
   if (bucketLocation === undefined) return folderStore(location, files)
@@ -24,7 +24,8 @@ export async function openStore(location: string, { files, bucket }: StoreDeps):
   const openUncached = store.open.bind(store)
   const endpointQuery =
     bucketLocation.endpoint === undefined ? '' : `?endpoint=${bucketLocation.endpoint}`
-  // All but changes are read in no order: `files` keeps what has come of them.
+  // Snapshots and indexes are read at random offsets, so open them through `files`, which caches
+  // what it has downloaded.
   return Object.assign(store, {
     open: (name: string) =>
       ['db', 'keys'].includes(fileKindOf(name) ?? '')

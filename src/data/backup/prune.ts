@@ -1,12 +1,15 @@
-// prune.ts: what of a backup can go when only so much of the past is wanted: the oldest snapshots,
-// each with the changes up to the next one. What is left is as good as before for all the time
-// since. The newest snapshot stays, and the one that was compared with the cluster last.
+// This module selects the files that a backup no longer needs for its retention period: the oldest
+// snapshots, each with the changes up to the next snapshot. The newest snapshot is always kept, and
+// so is the one that was last verified against the cluster.
 import type { Chain } from './chain.js'
 import { fileKindOf, indexedFileName } from './file-names.js'
 import type { StoredFile } from './store.js'
 import type { Verification } from './verification-record.js'
 
-/** Every moment since `time`, in milliseconds since 1970, can still be read afterwards. */
+/**
+ * Returns the files that can be deleted while every point since `time` (milliseconds since the Unix
+ * epoch) stays readable.
+ */
 export function prunableFiles(
   { runs, stored }: Chain,
   { time, verification }: { time: number; verification: Verification | undefined },
@@ -20,7 +23,8 @@ export function prunableFiles(
     snapshots[verifiedIndex < 0 ? neededIndex : Math.min(verifiedIndex, neededIndex)]
   if (oldestKept === undefined) return []
   const { run, snapshot } = oldestKept
-  // The file that names the snapshot stands for its being finished.
+  // Keep the segment whose header names the snapshot, because that is what marks the snapshot as
+  // complete.
   const firstKeptSegment = run.segments.find(({ header, last }) => {
     return last > snapshot.revision || header.snapshot?.file === snapshot.file
   })

@@ -1,7 +1,8 @@
-// records.ts: changes as a backup has them: records of etcd's `key` bucket, byte for byte, so that
-// a database can be made of them and its hash is that of the cluster.
+// This module encodes and reads the changes in a backup's segments (`.changes` files). They are
+// stored as the records of etcd's `key` bucket, byte for byte, so that a database built from them
+// has the same hash as the cluster.
 //
-//     size:u32  revision  KeyValue          size: of both; bit 31 is set for a deletion
+//     size:u32  revision  KeyValue          size covers both; bit 31 is set for a deletion
 import { type Change, KeyValueView } from '../../protocol/etcd/key-value-view.js'
 import { keyValueTag, locateField } from '../../protocol/etcd/wire.js'
 import { CorruptionError } from '../../storage/errors.js'
@@ -19,7 +20,7 @@ import type { Store } from './store.js'
 const sizeFieldBytes = 4
 const deletionBit = 0x8000_0000
 
-/** `sub` counts the changes of one revision from 0. */
+/** Encodes one change. `sub` is its zero-based position within its revision. */
 export function encodeRecord(change: Change, sub: number): Buffer[] {
   const { revision, isDeletion } = change
   const value = storedKeyValue(change)
@@ -29,11 +30,14 @@ export function encodeRecord(change: Change, sub: number): Buffer[] {
   return [size, key, value]
 }
 
-/** The KeyValue that etcd keeps of a change. */
+/** Returns the encoded KeyValue that etcd stores for a change. */
 export const storedKeyValue = ({ isDeletion, pair: { bytes, from, to } }: Change): Buffer =>
   isDeletion ? keyFieldOf(bytes, from, to) : bytes.subarray(from, to)
 
-/** etcd keeps nothing but the key of a deletion; the event has its revision, too. */
+/**
+ * Extracts the key field. etcd stores only the key for a deletion, whereas the watch event also has
+ * the revision.
+ */
 function keyFieldOf(bytes: Buffer, from: number, to: number): Buffer {
   const field = { tag: 0, from: 0, to: 0 }
   for (let offset = from; offset < to; offset = field.to) {
@@ -43,18 +47,21 @@ function keyFieldOf(bytes: Buffer, from: number, to: number): Buffer {
   return Buffer.alloc(0)
 }
 
-/** Records of a piece, read in place. */
+/** The change records in one chunk of frames, read without copying. */
 export class ChangeBlock implements RecordBlock {
   readonly bytes: Buffer
   readonly #baseOffset: number
-  /** Of each: where its revision begins, and where it ends. */
+  /**
+   * For each record, the offset at which its revision starts and the offset at which the record
+   * ends.
+   */
   readonly #starts: number[] = []
   readonly #ends: number[] = []
   readonly #deletions: boolean[] = []
 
   /**
-   * The records behind the revision `after`. `place` is what the first byte of the file counts as:
-   * see Records.read().
+   * Includes only records after revision `after`. `baseOffset` is the offset of the file's first
+   * byte in the offset space of `Records.read`.
    */
   constructor(
     chunk: FrameChunk,
@@ -123,12 +130,12 @@ export function changeAt(block: RecordBlock, index: number): Change {
   return { revision: revisionAt(block, index), isDeletion, pair }
 }
 
-/** A place in a file, from which it can be read by who knows what was before. */
+/** An offset in a segment at which reading can start, with a summary of everything before it. */
 export interface SeekPoint {
   readonly position: number
-  /** All changes up to this revision. */
+  /** The last complete revision before this point. */
   readonly last: number
-  /** Nothing that was written later. */
+  /** The time of the newest frame before this point. */
   readonly time: number
   readonly sample: RevisionSample | undefined
 }
@@ -139,7 +146,10 @@ interface SegmentRef {
   readonly scan?: { readonly seekPoints: readonly SeekPoint[] }
 }
 
-/** Those of a file behind a revision. `place` is what its first byte counts as. */
+/**
+ * Yields the records of a segment after revision `after`. `baseOffset` is added to the offset of
+ * every record.
+ */
 export async function* changeBlocks(
   store: Store,
   { name, end, scan }: SegmentRef,
@@ -161,7 +171,7 @@ const keySize = (isDeletion: boolean): number => (isDeletion ? tombstoneKeySize 
 export const isChangesFrame = ({ kind }: Frame): boolean =>
   kind === frameKind.changes || kind === frameKind.partialChanges
 
-/** Of the last record in a frame of changes, which has one at least. */
+/** Returns the revision of the last record in a frame of changes, which always has at least one. */
 export function lastRevisionIn({ bytes }: FrameChunk, { from, to }: Frame): number {
   let lastStart = 0
   for (let offset = from; offset < to; ) {

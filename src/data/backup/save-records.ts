@@ -1,10 +1,9 @@
-// save-records.ts: makes an ordinary snapshot file of records, wherever they are kept, and of the
-// settings of a database that goes with them: users, roles, the version of the cluster. etcd and
-// its tools take the file for one of their own.
+// This module builds an ordinary snapshot file, which etcd and its tools accept, from key records
+// and the settings of a matching database (users, roles and the cluster version).
 //
-// It is compacted as the cluster was: with all the history that a backup keeps, a file would be
-// larger than the quota of the cluster that is restored from it. Alarms are left out, for the new
-// cluster has room.
+// The result is compacted as the cluster was, because with all the history in a backup it would
+// exceed the quota of the cluster that is restored from it. Alarms are omitted, since the new
+// cluster has free space.
 import path from 'node:path'
 import type { Files } from '../../platform/files.js'
 import { readVarint64 } from '../../protocol/etcd/varint.js'
@@ -25,18 +24,18 @@ import { type Records, readLeaseTtls } from '../snapshot/records.js'
 
 export interface SnapshotContents {
   records: Records
-  /** The last one that is wanted. */
+  /** The last revision to include. */
   revision: number
-  /** Older history is left out; -1: none is. */
+  /** History before this revision is omitted. -1 keeps all history. */
   compactRevision: number
-  /** Its other buckets are copied. */
+  /** The database from which users, roles and all other buckets are copied. */
   settings: Database
 }
 
-/** Of leases that had gone before anybody could ask for it. */
+/** The TTL for leases that ended before the backup agent could request their TTL. */
 const defaultTtlSeconds = 60
 
-/** The file is there when all of it is on disk, and not before. */
+/** Writes the snapshot atomically: `target` appears only after all of it is on disk. */
 export async function saveRecords(
   target: string,
   contents: SnapshotContents,
@@ -79,7 +78,10 @@ function bucketStreams(contents: SnapshotContents): BucketStream[] {
 
 async function* noItems(): AsyncGenerator<Item[]> {}
 
-/** What a compaction leaves, up to the revision. Notes the leases of what it leaves. */
+/**
+ * Yields the records up to the revision that survive the compaction, and adds their lease IDs to
+ * `leases`.
+ */
 async function* keyItems(contents: SnapshotContents, leases: Set<bigint>): AsyncGenerator<Item[]> {
   const { records, revision, compactRevision } = contents
   const latest = await latestOrdinals(records, Math.min(compactRevision, revision))
@@ -121,7 +123,10 @@ function leaseOf(block: RecordBlock, index: number): bigint {
   return 0n
 }
 
-/** For each key, which record counted from 1 is its latest; 0 when that is a deletion. */
+/**
+ * Maps each key to the one-based ordinal of its latest record at `revision`, or to 0 if that record
+ * is a deletion.
+ */
 async function latestOrdinals(records: Records, revision: number): Promise<KeyTable<Uint32Array>> {
   const latest = new KeyTable((length) => new Uint32Array(length))
   if (revision < 0) return latest
@@ -143,7 +148,8 @@ async function* leaseItems(
   leases: ReadonlySet<bigint>,
 ): AsyncGenerator<Item[]> {
   const ttls = await records.ttls()
-  // Those without keys that the database has may still be in use. If not, they run out.
+  // Keep the database's leases that have no keys, since they may still be in use. Otherwise they
+  // expire.
   const databaseLeases = [...(await readLeaseTtls(settings)).keys()]
   const items = [...new Set([...leases, ...databaseLeases])].map((id) => {
     const ttlSeconds = ttls.get(id) ?? defaultTtlSeconds

@@ -1,66 +1,82 @@
-// begin.ts: what a file of changes says about itself in its first frame: which history it is of,
-// where it goes on, how much of the file before it counts, and which snapshots are finished. So a
-// file tells of those before it, never of itself: whatever was written when a process was killed
-// is told by the next one.
+// This module encodes and decodes the header of a segment (a `.changes` file of a continuous
+// backup). The header records which history of which cluster the segment belongs to, the revision
+// after which it starts, how much of the previous segment is valid, and which snapshot has been
+// completed. A header describes only earlier files, never the contents of its own segment, so the
+// valid length of a segment whose writer was killed is recorded by the next one.
 import { CorruptionError } from '../../storage/errors.js'
 
+/** The first frame of a segment, which links the segment to the earlier files of the backup. */
 export interface SegmentHeader {
-  /** Made up when the follower met this history of this cluster for the first time. */
+  /**
+   * The ID of the history (one unbroken sequence of revisions; restoring a cluster starts a new
+   * one). The backup agent generates it at random when it first encounters the history.
+   */
   readonly history: string
-  /** ID of the cluster, in hexadecimal. */
+  /** The cluster ID, in hexadecimal. */
   readonly cluster: string
-  /** The first change in the file has the next revision. */
+  /** The revision after which the segment starts: its first change has revision `after + 1`. */
   readonly after: number
-  /** Absent in the first file of all. */
+  /** The valid extent of the previous segment. It is absent in the first segment of a backup. */
   readonly previous?: SegmentExtent
-  /** Of this history, finished since the file before this one was begun. */
+  /** A snapshot of this history that was completed since the previous segment was started. */
   readonly snapshot?: SnapshotInfo
-  /** What was heard last of this history. */
+  /** The latest revision sample of this history. */
   readonly sample?: RevisionSample
   /**
-   * Position in the log of the cluster, less its revision. It never falls, unless the cluster was
-   * made anew from a snapshot.
+   * The cluster's applied Raft index minus its revision. It never decreases unless the cluster was
+   * restored from a snapshot.
    */
   readonly appliedIndexOffset?: number
 }
 
+/** The part of a segment that is valid. Any bytes beyond it are ignored. */
 export interface SegmentExtent {
   readonly file: string
-  /** Bytes that count. */
+  /** The number of valid bytes. */
   readonly size: number
   /**
-   * Its last revision. Where the new file goes on after a later one, the changes between them are
-   * lost: they were compacted while nobody listened.
+   * The last complete revision. If the next segment starts after a later revision, the changes in
+   * between are lost: they were compacted while no backup agent was watching.
    */
   readonly lastRevision: number
 }
 
+/** Describes a completed snapshot file of the backup. */
 export interface SnapshotInfo {
   readonly file: string
   readonly size: number
   readonly revision: number
-  /** Everything since then is in it; -1: everything. */
+  /**
+   * The snapshot's compaction revision, from which on it contains every revision, or -1 if it was
+   * never compacted.
+   */
   readonly compacted: number
-  /** When it was finished. */
+  /** The time at which the snapshot was completed, in milliseconds since the Unix epoch. */
   readonly time: number
   readonly auth: AuthState
 }
 
-/** What a cluster says about its users and roles as a whole. */
+/**
+ * Whether authentication is enabled, and the auth revision, which increases when users or roles
+ * change.
+ */
 export interface AuthState {
   readonly isEnabled: boolean
   readonly revision: number
 }
 
-/** A reading that was asked for at this time was of that revision. */
+/**
+ * The cluster's revision as returned by a read that was sent at `time` (milliseconds since the Unix
+ * epoch).
+ */
 export interface RevisionSample {
   readonly time: number
   readonly revision: number
-  /** Of the last compaction by then; -1: there was none. */
+  /** The revision of the last compaction at that time, or -1 if there was none. */
   readonly compacted: number
 }
 
-/** Raised when older readers would get something wrong. */
+/** The format version. Increase it for any change that older readers would misinterpret. */
 const format = 1
 
 /** Persisted format: the JSON in the first frame of a `.changes` file. */
@@ -156,11 +172,14 @@ function fromStored(stored: StoredSegmentHeader): SegmentHeader {
   return header
 }
 
-/** A file of a later format. */
+/** Thrown when a file was written in a newer format than this version of tsctl can read. */
 export class NewerFormatError extends Error {
   override readonly name = 'NewerFormatError'
 }
 
+/**
+ * Parses a header; `file` is used in error messages. Throws NewerFormatError or CorruptionError.
+ */
 export function decodeSegmentHeader(content: Buffer, file: string): SegmentHeader {
   const parsed: unknown = JSON.parse(content.toString())
   const fields = isObject(parsed) ? parsed : {}
@@ -178,7 +197,10 @@ type Fields = Readonly<Record<string, unknown>>
 
 const isObject = (value: unknown): value is Fields => typeof value === 'object' && value !== null
 
-/** The checksum says that the text is as it was written; this, that one of ours wrote it. */
+/**
+ * The frame's checksum already proves that the JSON is intact, so this only checks that it is a
+ * segment header.
+ */
 const isStoredHeader = (fields: Fields): fields is Fields & StoredSegmentHeader =>
   typeof fields.history === 'string' &&
   typeof fields.cluster === 'string' &&

@@ -1,10 +1,10 @@
-// growing-object.ts: a file of changes that is written to a bucket. What is appended goes up after
-// a few seconds, in an object of its own. Sixteen of these are merged into one, sixteen of those
-// into a larger one, and all when the file is finished: so a day of seconds is some dozens of
-// objects, and each byte is sent three or four times.
+// `SegmentUploader` writes a segment (a backup's file of changes) to an S3 bucket. Appended bytes
+// are uploaded after a few seconds as a separate part object. Every 16 parts are merged into one,
+// every 16 of those into a larger one, and all of them when the segment is closed. A day of uploads
+// thus needs a few dozen objects, and each byte is sent three or four times.
 //
-// The file stays in memory until it is finished. So nothing has to be fetched for that, and when
-// the bucket does not answer for an hour, what comes meanwhile is kept.
+// The whole segment stays in memory until it is closed. Merging therefore needs no downloads, and
+// no changes are lost if the bucket is unreachable for an hour.
 
 import { pause } from '../../connection/retry.js'
 import type { Clock, Timer } from '../../platform/clock.js'
@@ -16,30 +16,30 @@ import { type AppendOnlyFile, SecondWriterError } from './store.js'
 
 export interface UploadOptions {
   readonly clock: Clock
-  /** How old something may be that is not in the bucket. */
+  /** The longest time that appended bytes wait before they are uploaded. */
   readonly intervalMs: number
-  /** Aborted: what cannot be sent at once is given up. */
+  /** Once this is aborted, failed uploads are no longer retried. */
   readonly signal: AbortSignal
-  /** Tells a person on call what happens. */
+  /** Logs a message for the operator. */
   log(text: string): void
 }
 
 interface UploadedPart {
   readonly start: number
   readonly bytes: Buffer
-  /** How often it was merged. */
+  /** The number of merges that produced this part. */
   readonly mergeCount: number
 }
 
 const partsPerMerge = 16
-/** Of one request, if the file was not sent for long. */
+/** The size limit of one upload, which matters when a backlog has built up. */
 const maxUploadBytes = 8 * 1024 * 1024
 const retryDelayMs = 2000
 
 export class SegmentUploader implements AppendOnlyFile {
   readonly name: string
   size = 0
-  /** Bytes that are in the bucket. */
+  /** The number of bytes that have reached the bucket. */
   uploadedSize = 0
   readonly #bucket: Bucket
   readonly #keyPrefix: string
@@ -47,7 +47,7 @@ export class SegmentUploader implements AppendOnlyFile {
   #uploadedParts: UploadedPart[] = []
   #pending: Buffer[] = []
   #timer: Timer | undefined
-  /** One request after the other. What has failed for good fails for ever. */
+  /** Serializes requests. After a permanent failure, all later tasks fail too. */
   #queue: Promise<void> = Promise.resolve()
   #failure: unknown
 
@@ -73,7 +73,7 @@ export class SegmentUploader implements AppendOnlyFile {
     return this.#enqueue(() => this.#uploadPending())
   }
 
-  /** Makes one object of it, which nobody has to wait for. */
+  /** Starts merging all parts into one object, without waiting for the merge to finish. */
   async close(): Promise<void> {
     this.#timer?.cancel()
     const finish = async (): Promise<void> => {
@@ -83,7 +83,7 @@ export class SegmentUploader implements AppendOnlyFile {
     this.#enqueue(finish).catch(() => {})
   }
 
-  /** Resolves when nothing is under way. */
+  /** Resolves when no request is in flight. */
   get settled(): Promise<unknown> {
     return this.#queue.catch(() => {})
   }
@@ -122,7 +122,7 @@ export class SegmentUploader implements AppendOnlyFile {
     }
   }
 
-  /** The first object gets the bytes of all; only then the others go. */
+  /** Overwrites the first part with the bytes of all parts, and only then deletes the others. */
   async #merge(parts: readonly UploadedPart[]): Promise<void> {
     const [first, ...others] = parts
     if (first === undefined || others.length === 0) return
@@ -146,7 +146,7 @@ export class SegmentUploader implements AppendOnlyFile {
     return `${this.#keyPrefix}${partName(this.name, start)}`
   }
 
-  /** Tries until it is done, as long as nobody but time can help. */
+  /** Retries `task` for as long as it fails with a transient error or a full bucket. */
   async #withRetry(task: () => Promise<void>): Promise<void> {
     const { clock, signal, log } = this.#options
     for (let isLogged = false; ; isLogged = true) {

@@ -1,4 +1,5 @@
-// status.ts: how far a backup reaches, what it lacks, and what it takes, as its files tell it.
+// This module derives the status of a backup from its files: how current it is, which revisions it
+// lacks, and how much space it uses.
 
 import { type Chain, lastSegment, readChain } from './chain.js'
 import { coverageOf, type RevisionRange } from './moment.js'
@@ -8,14 +9,17 @@ import { readVerification, type Verification } from './verification-record.js'
 
 export interface BackupStatus {
   readonly cluster: string
-  /** The last revision that it has. */
+  /** The last revision in the backup. */
   readonly revision: number
-  /** Up to here the backup has everything; undefined before the first second. */
+  /**
+   * The newest revision sample up to which the backup is complete, or undefined before the first
+   * sample.
+   */
   readonly reached: RevisionSample | undefined
-  /** Revisions that the cluster was ahead when it was asked last. */
+  /** The number of revisions by which the cluster was ahead when it was last polled. */
   readonly behind: number
   readonly snapshots: readonly SnapshotInfo[]
-  /** Of the newest history, revisions that are lost. */
+  /** The revision ranges of the newest history that are lost. */
   readonly gaps: readonly RevisionRange[]
   readonly historyCount: number
   readonly fileCount: number
@@ -24,7 +28,7 @@ export interface BackupStatus {
   readonly problems: readonly string[]
 }
 
-/** Undefined: there is no backup yet. */
+/** Returns the status, or undefined if the store contains no backup yet. */
 export async function backupStatus(store: Store): Promise<BackupStatus | undefined> {
   const chain = await readChain(store)
   const segment = lastSegment(chain)
@@ -47,6 +51,10 @@ export async function backupStatus(store: Store): Promise<BackupStatus | undefin
   }
 }
 
+/**
+ * Returns the revision ranges of a history that are missing between the ranges that the backup
+ * contains.
+ */
 export function gapsOf(chain: Chain, history: string): RevisionRange[] {
   const covered = coverageOf(chain, history)
   return covered

@@ -1,48 +1,51 @@
-// store.ts: the place that a backup lives in, as reader and writer see it: names that sort, and
-// bytes behind them. It asks for no more than a bucket can do, too: nothing is renamed, and what a
-// finished file holds never changes. So a copy that is made at any time is a backup.
+// `Store` is the storage that holds a backup: a sorted list of named files. It requires only what
+// an S3 bucket can do too: files are never renamed, and a finished file never changes. A copy made
+// at any time is therefore a valid backup.
 //
-// No name says that a file is finished. That is told by a file that was begun later: chain.ts.
+// A file's name does not show whether it is finished. That is recorded in the header of a later
+// segment; see `readChain`.
 import path from 'node:path'
 import type { FileHandle, Files } from '../../platform/files.js'
 
 export interface StoredFile {
   readonly name: string
   readonly size: number
-  /** What has to be behind these bytes, and is not there, although more of the file is. */
+  /**
+   * The name of a part that should follow these bytes but is missing, although later parts exist.
+   */
   readonly missing?: string
 }
 
-/** A file that is being written: only ever longer. */
+/** A file that is being written and can only be appended to. */
 export interface AppendOnlyFile {
   readonly name: string
-  /** Of what was written without an error. */
+  /** The number of bytes that were appended successfully. */
   readonly size: number
-  /** Of them, what readers have; absent: all. */
+  /** How many of those bytes are visible to readers. If it is absent, all of them are. */
   readonly uploadedSize?: number
-  /** When it fails, the next call writes over what there is of this one. */
+  /** If this fails, the next call overwrites any bytes that it wrote. */
   append(chunks: readonly Uint8Array[]): Promise<void>
-  /** Returns when everything that was appended outlasts a loss of power. */
+  /** Resolves when all appended bytes would survive a power failure. */
   sync(): Promise<void>
   close(): Promise<void>
 }
 
 export interface Store {
-  /** What a message calls it. */
+  /** The store's location, as shown in messages. */
   readonly name: string
-  /** What is appended outlasts a loss of power soon, without being asked. */
+  /** Whether appended bytes soon become durable without a call to `sync`. */
   readonly syncsAutomatically?: boolean
-  /** In byte order of their names. */
+  /** Lists the files, sorted bytewise by name. */
   list(): Promise<readonly StoredFile[]>
-  /** To be read only. */
+  /** Opens a file for reading. */
   open(name: string): Promise<FileHandle>
-  /** Fails with the code EEXIST when there is such a file. */
+  /** Creates a file. Fails with the code EEXIST if it exists. */
   create(name: string): Promise<AppendOnlyFile>
-  /** What is not there is no error. */
+  /** Removes a file. A missing file is not an error. */
   remove(name: string): Promise<void>
 }
 
-/** Somebody else has made a file that was ours to make. */
+/** Thrown when another process has created a file that this backup agent was about to create. */
 export class SecondWriterError extends Error {
   override readonly name = 'SecondWriterError'
 
@@ -60,7 +63,7 @@ export function folderStore(folder: string, files: Files): Store {
       const storedFiles: StoredFile[] = []
       for (const name of await files.list(folder)) {
         const stat = await files.stat(pathOf(name))
-        // Others may take old files away meanwhile.
+        // Another process may have pruned the file since it was listed.
         if (stat?.isFile) storedFiles.push({ name, size: stat.size })
       }
       return storedFiles

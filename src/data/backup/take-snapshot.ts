@@ -1,5 +1,6 @@
-// take-snapshot.ts: stores a snapshot of a member in a backup. What it is of stands in the file
-// itself: members may lag, and no answer from before or after can tell.
+// This module stores a member's snapshot in a backup. The snapshot's revision is read from the file
+// itself, because members may lag and no response from before or after the transfer identifies it
+// reliably.
 
 import { openDatabase } from '../../storage/bbolt/reader.js'
 import { authKey, decodeFlag, decodeUint64 } from '../../storage/schema.js'
@@ -16,7 +17,7 @@ interface TakeSnapshotDeps {
   wall(): number
 }
 
-/** Fills the file and closes it. When that fails, the file is gone. */
+/** Streams a snapshot into `file` and closes it. The file is removed on failure. */
 export async function takeSnapshot(
   file: AppendOnlyFile,
   { store, connection, signal, wall }: TakeSnapshotDeps,
@@ -38,7 +39,7 @@ export async function takeSnapshot(
   }
 }
 
-/** A write should be worth its call. */
+/** Chunks are buffered up to this size to reduce the number of writes. */
 const writeBufferBytes = 1024 * 1024
 
 class BufferedWriter {

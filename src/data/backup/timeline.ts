@@ -1,12 +1,12 @@
-// timeline.ts: which revision there was at a time. The follower asks the cluster every second where
-// it is, and writes down the time at which it asked. So each change happened between two of these
-// times, whenever it arrived:
+// This module maps a time to a revision of a backup. The backup agent polls the cluster's revision
+// every second and records it with the time of the request. Each change therefore happened between
+// two of these samples, regardless of when it arrived:
 //
-//     asked        14:00:01     14:00:02                                14:10:30     14:10:31
+//     polled       14:00:01     14:00:02                                14:10:30     14:10:31
 //     revision         1700         1702                                    1950         1950
 //
-//     at 14:00:01.5    one of 1700 to 1702; what had arrived by then decides
-//     at 14:05         nobody listened, and there were changes: nobody knows
+//     at 14:00:01.5    one of 1700 to 1702, chosen by which changes had arrived by then
+//     at 14:05         unknown: the revision changed while no agent was running
 
 import { type Chain, decodeSample, type Segment } from './chain.js'
 import { frameKind, readFrameChunks } from './frames.js'
@@ -14,23 +14,27 @@ import { isChangesFrame, lastRevisionIn } from './records.js'
 import type { RevisionSample } from './segment-header.js'
 import type { Store } from './store.js'
 
-/** Known to so many milliseconds, a time is as good as any that a person can give. */
+/** Samples at most this far apart are precise enough for any time that a user can specify. */
 const maxSampleGapMs = 10_000
 
 export type TimeLookup =
   | { readonly kind: 'found'; readonly history: string; readonly revision: number }
-  /** Nobody listened between these two, while something changed. */
+  /** The revision changed between these two samples while no backup agent was running. */
   | { readonly kind: 'unknown'; readonly before: RevisionSample; readonly after: RevisionSample }
   | { readonly kind: 'tooEarly'; readonly first: number }
   | { readonly kind: 'tooLate'; readonly last: number }
 
+/**
+ * Returns the revision that the cluster had at `time` (milliseconds since the Unix epoch), or the
+ * reason why it is not known.
+ */
 export async function revisionAtTime(
   store: Store,
   chain: Chain,
   time: number,
 ): Promise<TimeLookup> {
   const segments = chain.runs.flatMap((run) => run.segments)
-  // The last one: a clock that was set back has told some times twice.
+  // Use the last match, because times occur twice if the clock was set back.
   const index = segments.findLastIndex((segment) => segment.time <= time)
   const segment = segments[index]
   if (segment === undefined) return { kind: 'tooEarly', first: segments[0]?.time ?? time }
@@ -59,7 +63,7 @@ export async function revisionAtTime(
 interface NearestSamples {
   before: RevisionSample | undefined
   after: RevisionSample | undefined
-  /** The last revision that had arrived by then. */
+  /** The last revision that had arrived by the requested time. */
   arrivedRevision: number
 }
 
@@ -88,7 +92,7 @@ async function findNearestSamples(
         if (frame.kind === frameKind.sample) {
           const sample = decodeSample(chunk.bytes, frame)
           if (!isLater) Object.assign(nearest, { before: sample, after: undefined })
-          // The nearest one: the clock may have been ahead for a while.
+          // Keep the nearest later sample, because the clock may have been ahead for a while.
           else if (sample.time < (nearest.after?.time ?? Infinity)) nearest.after = sample
         } else if (isChangesFrame(frame) && !isLater)
           nearest.arrivedRevision = lastRevisionIn(chunk, frame)

@@ -1,15 +1,15 @@
-// proof.ts: that a backup was compared with its cluster, and what that says: one small file, which
-// the next comparison replaces.
+// This module stores the record of the last successful comparison of a backup with its cluster. The
+// record is one small file in the backup, which the next verification replaces:
 //
 //     verified-20261223T140501Z.json
 import type { Store } from './store.js'
 
 export interface Verification {
-  /** When the cluster was asked. */
+  /** The time at which the cluster's hash was requested, in milliseconds since the Unix epoch. */
   readonly time: number
   readonly history: string
   readonly revision: number
-  /** The snapshot that the compared state was made from. */
+  /** The name of the snapshot from which the compared state was rebuilt. */
   readonly snapshot: string
 }
 
@@ -25,7 +25,7 @@ const fileNamePattern = /^verified-\d{8}T\d{6}Z\.json$/
 
 const isVerificationFile = (name: string): boolean => fileNamePattern.test(name)
 
-/** Undefined: there is none, or it was not written to its end. */
+/** Returns the latest verification, or undefined if there is none or its file is incomplete. */
 export async function readVerification(store: Store): Promise<Verification | undefined> {
   const name = (await store.list()).map((file) => file.name).findLast(isVerificationFile)
   if (name === undefined) return undefined

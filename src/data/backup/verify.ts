@@ -1,6 +1,6 @@
-// verify.ts: proves that a backup can be read and says the same as the cluster did. Each snapshot
-// is checked by itself; then it is made again from the one before it and the changes between them,
-// and both must have the same hash. So every change has been read, and none is missing.
+// This module verifies that a backup is readable and matches its cluster. Each snapshot is first
+// checked by itself. It is then rebuilt from the previous snapshot and the changes in between, and
+// both must have the same hash, which shows that every change is readable and none is missing.
 import type { Connection } from '../../connection/connection.js'
 import type { Files } from '../../platform/files.js'
 import { hashRecords } from '../snapshot/hashkv.js'
@@ -22,7 +22,7 @@ import { type Verification, writeVerification } from './verification-record.js'
 
 export interface VerifyResult {
   readonly snapshotCount: number
-  /** States that were made again and compared with a snapshot. */
+  /** The number of snapshots that were rebuilt from changes and matched. */
   readonly comparedCount: number
   readonly problems: readonly string[]
 }
@@ -30,7 +30,7 @@ export interface VerifyResult {
 interface VerifyDeps {
   store: Store
   files: Files
-  /** Before each step, for a person. */
+  /** Reports each step before it starts, for a progress display. */
   onStep(step: string): void
 }
 
@@ -48,7 +48,7 @@ export async function verifyBackup(deps: VerifyDeps): Promise<VerifyResult> {
     for (const [index, snapshot] of run.snapshots.entries()) {
       const next = run.snapshots[index + 1]
       const target = next ?? { revision: lastRevisionOf(run), compacted: snapshot.compacted }
-      // A member may have been ahead of its changes.
+      // The member that supplied a snapshot may have been ahead of the recorded changes.
       if (target.revision > lastRevisionOf(run) || target.revision < snapshot.revision) continue
       onStep(`changes since ${snapshot.file}`)
       const problem = await replayProblem(store, run, { snapshot, next }).catch(messageOf)
@@ -58,7 +58,7 @@ export async function verifyBackup(deps: VerifyDeps): Promise<VerifyResult> {
   }
   for (const finished of finishedFiles(runs)) {
     const problem = await indexProblem(store, finished).catch(messageOf)
-    // Of a file that is damaged all say the same.
+    // Several checks report the same problem for a damaged file.
     if (problem !== undefined && !problems.includes(problem)) problems.push(problem)
   }
   return { snapshotCount: snapshots.length, comparedCount, problems }
@@ -86,7 +86,10 @@ async function indexProblem(store: Store, finished: FinishedFile): Promise<strin
   }
 }
 
-/** What is wrong between two snapshots, or behind the last one, where the reading has to do. */
+/**
+ * Replays the changes after `snapshot` and returns a description of any mismatch with `next`.
+ * Without `next`, it only checks that the changes can be read.
+ */
 async function replayProblem(
   store: Store,
   run: Run,
@@ -104,7 +107,7 @@ async function replayProblem(
   return `${inputs} do not lead to ${next.file}: hash ${rebuiltHash}, not ${snapshotHash}, at revision ${revision}`
 }
 
-/** As HashKV would say it at that revision, with that compaction. */
+/** Returns the hash that HashKV would report at the moment's revision with the given compaction. */
 async function hashAt(store: Store, moment: Moment, compactRevision: number): Promise<number> {
   await using records = await openMomentRecords(store, moment)
   return (await hashRecords(records, { compactRevision, limit: moment.revision })).hash
@@ -113,7 +116,7 @@ async function hashAt(store: Store, moment: Moment, compactRevision: number): Pr
 export type LiveComparison =
   | { readonly kind: 'same'; readonly revision: number }
   | { readonly kind: 'different'; readonly revision: number; readonly problem: string }
-  /** The follower does not run, or is behind. */
+  /** The backup agent is not running, or has not caught up. */
   | { readonly kind: 'behind'; readonly revision: number; readonly last: number }
 
 interface CompareDeps {
@@ -123,10 +126,13 @@ interface CompareDeps {
   pause(): Promise<void>
 }
 
-/** How often to look for changes that the hash has already. */
+/** How often the backup is read again while waiting for it to reach the hashed revision. */
 const maxPolls = 50
 
-/** Asks the cluster for its hash, and compares it with that of the same revision of the backup. */
+/**
+ * Compares the cluster's hash with the hash of the same revision in the backup, and records a match
+ * in the backup.
+ */
 export async function compareWithCluster(deps: CompareDeps): Promise<LiveComparison> {
   const { store, connection, wall, pause } = deps
   const time = wall()

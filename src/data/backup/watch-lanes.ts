@@ -1,32 +1,35 @@
-// lanes.ts: several watches that keep up together where one cannot. etcd gives a watch that is
-// behind a thousand revisions every 100 ms and no more, so others begin further on, and each ends
-// where the next one began:
+// `WatchLanes` catches up with a cluster by running several watches (lanes) in parallel. etcd sends
+// a lagging watch at most 1,000 revisions every 100 ms, so further lanes start at later revisions,
+// and each lane ends where the next one started:
 //
 //     lane 1   ├─ 1000 revisions ─┤
 //     lane 2                      ├─ 1000 revisions ─┤
-//     lane 3                                         ├──────────── as they come ────►
+//     lane 3                                         ├──────────── live changes ────►
 //
-// What the first lane brings is handed on at once, the rest waits for its turn.
+// Changes from the first lane are delivered immediately; the others are buffered until their turn.
 import type { Change } from '../../protocol/etcd/key-value-view.js'
 
-/** Of each lane: what etcd gives a watch in one round. */
+/** The number of revisions per lane, which is what etcd sends a watch in one round. */
 const revisionsPerLane = 1000
-/** Behind by less, a watch catches up by itself. */
+/** A watch that lags by fewer revisions than this catches up without extra lanes. */
 const minLagRevisions = 3000
 const maxLanes = 33
-/** What may wait for its turn: large values are better read one after the other. */
+/**
+ * No lanes are added while this much is buffered, because large values are better read
+ * sequentially.
+ */
 const maxBufferedBytes = 64 * 1024 * 1024
 
 export interface ChangeBatch {
   readonly changes: readonly Change[]
-  /** No more changes of the last revision will come. */
+  /** Whether the batch contains the final change of its last revision. */
   readonly isComplete: boolean
 }
 
 interface Lane {
   readonly id: number
   readonly from: number
-  /** The first revision that it has not brought as a whole. */
+  /** The first revision that the lane has not received completely. */
   next: number
   buffered: ChangeBatch[]
 }
@@ -36,12 +39,14 @@ export class WatchLanes {
   #lastId = 1
   #bufferedBytes = 0
 
-  /** The first lane has the ID 1. */
+  /** Starts with one lane, which has watch ID 1. */
   constructor(from: number) {
     this.#lanes = [{ id: 1, from, next: from, buffered: [] }]
   }
 
-  /** Takes what a watch has brought; gives what can be handed on, in order. */
+  /**
+   * Accepts the changes from watch `id` and returns the batches that can now be delivered in order.
+   */
   accept(id: number, changes: readonly Change[], isFragment: boolean): ChangeBatch[] {
     const index = this.#lanes.findIndex((lane) => lane.id === id)
     const lane = this.#lanes[index]
@@ -59,7 +64,10 @@ export class WatchLanes {
     return this.#drain()
   }
 
-  /** The watches that are to be begun, now that the cluster is known to be at this revision. */
+  /**
+   * Adds lanes as needed for a cluster at `revision`, and returns the watches that the caller must
+   * start.
+   */
   addLanes(revision: number): { id: number; from: number }[] {
     const added: Lane[] = []
     for (;;) {
@@ -75,7 +83,10 @@ export class WatchLanes {
     }
   }
 
-  /** Those that have brought all they should, since the last call. */
+  /**
+   * The watch IDs of lanes that have finished. The caller removes them from this list and cancels
+   * the watches.
+   */
   readonly finishedIds: number[] = []
 
   #drain(): ChangeBatch[] {
@@ -93,5 +104,6 @@ export class WatchLanes {
   }
 }
 
+/** Returns the total encoded size of the changes, in bytes. */
 export const changesSizeBytes = (changes: readonly Change[]): number =>
   changes.reduce((sum, { pair }) => sum + pair.to - pair.from, 0)

@@ -1,10 +1,11 @@
-// apply.ts: writes planned changes, many in a transaction, and never over somebody else's work:
-// each key must still be as the plan found it.
+// This module writes the changes of a plan to a cluster, many in each transaction. It never
+// overwrites another client's work: each key must still have the mod revision that it had when the
+// plan was made.
 //
-// A transaction whose conditions fail has written nothing. It is split until the keys that stand in
-// the way are alone; they are left as they are and reported. A transaction without an answer may
-// have been carried out or not. It is sent again: its own conditions keep it from happening twice,
-// and a key that has the wanted value by then counts as written.
+// A transaction whose comparisons fail has written nothing. It is bisected until the conflicting
+// keys are isolated; those are left unchanged and reported. A transaction that got no response may
+// or may not have been executed, so it is sent again. Its own comparisons keep it from taking
+// effect twice, and a key that already has the planned value counts as written.
 
 import type { CallOptions } from '../../connection/calls.js'
 import type { Connection } from '../../connection/connection.js'
@@ -14,15 +15,22 @@ import type { PlannedChange } from './plan.js'
 
 interface ApplyOptions {
   call: CallOptions
-  /** The lease to give instead of one of the source, as a decimal number. */
+  /**
+   * Returns the lease ID (in decimal) to use in the target cluster in place of a lease of the
+   * source.
+   */
   leaseFor(lease: bigint): Promise<string>
   onDone(count: number): void
-  /** Told what a transaction has changed, before more is sent than is under way already. */
+  /**
+   * Called with the changes of each committed transaction. It is awaited before the transaction's
+   * slot is used for another one.
+   */
   onWritten?(changes: readonly PlannedChange[], commit: CommitInfo): Promise<void>
 }
 
+/** The cluster and the revision at which a transaction was committed. */
 export interface CommitInfo {
-  /** As the API has it, a decimal number. */
+  /** The cluster ID in decimal, as the API returns it. */
   readonly clusterId: string
   readonly revision: number
 }
@@ -30,21 +38,33 @@ export interface CommitInfo {
 export interface ApplyResult {
   written: number
   deleted: number
-  /** Changed by somebody else since the plan was made. */
+  /** The keys that were skipped because another client changed them after the plan was made. */
   conflicts: Buffer[]
-  /** Not permitted to this user. */
+  /** The keys that were skipped because this user may not write them. */
   denied: Buffer[]
 }
 
-/** Of a transaction, unless the server takes fewer. */
+/**
+ * The maximum number of operations in a transaction. It is split further if the server's limit is
+ * lower.
+ */
 const operationsMax = 128
-/** Keys and values of a transaction: well below the 1.5 MiB that servers take by default. */
+/**
+ * The maximum size of the keys and values in a transaction, well below etcd's default request limit
+ * of 1.5 MiB.
+ */
 const transactionBytesMax = 512 * 1024
-/** Transactions under way at once: their syncs are shared. */
+/**
+ * The maximum number of transactions in flight. Concurrent transactions share the server's fsync
+ * calls.
+ */
 const inFlightMax = 8
-/** How often a transaction without an answer is sent again. */
+/** The maximum number of attempts for a transaction that gets no response. */
 const attemptsMax = 5
 
+/**
+ * Writes `changes` to the cluster, and returns how many were applied and which keys were skipped.
+ */
 export async function applyChanges(
   connection: Pick<Connection, 'kv'>,
   changes: AsyncIterable<readonly PlannedChange[]>,
@@ -72,8 +92,9 @@ export async function applyChanges(
 }
 
 /**
- * The first key that this user may not write. Servers check the permissions of a transaction as a
- * whole, so one whose condition never holds finds out and changes nothing.
+ * Returns the first key that this user may not write, or undefined if all are allowed. etcd checks
+ * the permissions of a whole transaction before executing it, so a transaction whose comparison is
+ * always false tests them without changing anything.
  */
 export async function findDeniedKey(
   connection: Pick<Connection, 'kv'>,
@@ -108,7 +129,7 @@ export async function findDeniedKey(
   return checkPending()
 }
 
-/** No key has a version below 0. */
+/** Returns a comparison that is always false: no key has a version below 0. */
 const alwaysFalse = (key: Buffer): DeepPartial<Compare> => ({
   key,
   target: 0,
@@ -116,7 +137,10 @@ const alwaysFalse = (key: Buffer): DeepPartial<Compare> => ({
   version: '0',
 })
 
-/** As many changes at a time as make one transaction: one call a key would mostly be waiting. */
+/**
+ * Regroups `changes` into batches that each fit in one transaction. With one call per key, most of
+ * the time would be spent waiting for round trips.
+ */
 export async function* transactionBatches<Change extends Pick<PlannedChange, 'key' | 'value'>>(
   changes: AsyncIterable<readonly Change[]>,
   countMax = operationsMax,
@@ -163,7 +187,7 @@ class ChangeWriter {
     }
   }
 
-  /** One key that cannot be written as planned. */
+  /** Handles a single change whose transaction failed and cannot be split further. */
   async #handleFailedChange(
     change: PlannedChange,
     outcome: 'changed' | 'denied' | 'tooLarge',
@@ -224,7 +248,10 @@ const compareModRevision = ({ key, expected }: PlannedChange): DeepPartial<Compa
   mod_revision: String(expected),
 })
 
-/** The cluster may have done it all the same, or lacked a leader for a while. */
+/**
+ * Returns whether the request may have been executed despite the error, or failed only because the
+ * cluster briefly had no leader.
+ */
 function isRetryable(error: unknown): boolean {
   if (!(error instanceof Error)) return false
   if (error instanceof EtcdError) return error.status === 14

@@ -1,5 +1,6 @@
-// backup.ts: a backup that follows a cluster, at any moment that it has: a revision, a time, or the
-// newest. What it does not have is refused, with the nearest moments that it has.
+// This module opens a continuous backup (written by `backup follow`) as a `Source` at one moment: a
+// revision, a time, or the newest revision. If the backup does not cover that moment, the error
+// names the nearest moments that it does cover.
 
 import type { KeyRange } from '../../connection/key-range.js'
 import type { Clock } from '../../platform/clock.js'
@@ -30,7 +31,7 @@ import { formatLocalTime, parseTime } from './time-spec.js'
 interface MomentSpec {
   path: string
   revision?: number | undefined
-  /** As typed: see time-word.ts. */
+  /** The time as the user typed it; `parseTime` parses it. */
   time?: string | undefined
 }
 
@@ -38,18 +39,27 @@ interface MomentDeps extends StoreDeps {
   clock: Pick<Clock, 'wall'>
 }
 
-/** To compare fewer keys takes less than to ask the cluster for its past. */
+/**
+ * With fewer keys than this in the range, comparing them all is faster than watching the cluster
+ * for its changes.
+ */
 const watchKeysMin = 1000
 
-/** With more changes, a comparison of all keys takes less memory, and not much longer. */
+/**
+ * With more changed keys than this, comparing all keys takes less memory and not much more time.
+ */
 const changedKeysMax = 50_000
 
+/** Returns whether `path` is a directory that contains files of a continuous backup. */
 export async function isBackup(path: string, files: Files): Promise<boolean> {
   if ((await files.stat(path))?.isDirectory !== true) return false
   return (await files.list(path)).some((name) => fileKindOf(name) !== undefined)
 }
 
-/** Throws SourceError for what the backup does not have. */
+/**
+ * Resolves a revision or time to a moment of the backup. Throws SourceError if the backup does not
+ * cover it.
+ */
 export async function resolveMoment(deps: MomentDeps, spec: MomentSpec) {
   const { path } = spec
   const store = await openStore(path, deps)
@@ -69,7 +79,10 @@ export async function resolveMoment(deps: MomentDeps, spec: MomentSpec) {
   return { store, chain, history: position.history, moment }
 }
 
-/** Throws SourceError, SnapshotError or CorruptionError. */
+/**
+ * Opens the backup as a source at the requested moment. Throws SourceError, SnapshotError or
+ * CorruptionError.
+ */
 export async function openBackupSource(
   deps: StoreDeps & { clock: Clock },
   spec: MomentSpec,
@@ -93,9 +106,9 @@ interface OpenBackup {
 class BackupSource extends RecordsSource {
   readonly hasTimes = true
   readonly #backup: OpenBackup
-  /** Of its history. */
+  /** The runs of segments that belong to this source's history. */
   readonly #runs: readonly Run[]
-  /** What clusters have changed since the backup ends. */
+  /** Caches, for each running cluster, the keys that it has changed since the end of the backup. */
   readonly #changedSinceBackup = new WeakMap<
     LiveCluster,
     ReturnType<typeof keysChangedSinceBackup>
@@ -113,7 +126,10 @@ class BackupSource extends RecordsSource {
     return `history ${this.#backup.history}`
   }
 
-  /** Of all snapshots, whatever was compacted since. */
+  /**
+   * Returns the changes from all snapshots and segments, including those that the cluster has
+   * compacted since.
+   */
   override changes(range: KeyRange): AsyncIterable<readonly Change[]> {
     const { store, revision } = this.#backup
     return readKeyHistory(store, this.#runs, { interval: toInterval(range), revision })
@@ -126,7 +142,7 @@ class BackupSource extends RecordsSource {
   }
 
   async touched(range: KeyRange, other: ComparableSource): Promise<Latin1Keys | undefined> {
-    // One key is read at once.
+    // A single key is faster to read directly.
     if (range.range_end.length === 0) return undefined
     const { running } = other
     if (running === undefined) {
@@ -145,7 +161,10 @@ class BackupSource extends RecordsSource {
     return this.#changedKeys(range, Math.min(last, await running.revision()), laterKeys)
   }
 
-  /** Until another revision of the backup, and `later`. */
+  /**
+   * Returns the keys that changed between this source's revision and `revision` of the same backup,
+   * merged with `laterKeys`.
+   */
   async #changedKeys(
     range: KeyRange,
     revision: number,

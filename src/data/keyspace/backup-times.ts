@@ -1,5 +1,6 @@
-// backup-times.ts: everything that a backup reaches, at one look: which revisions it has, where its
-// snapshots are, and when the cluster was seen at which revision. A ruler is drawn from that.
+// This module summarizes the time span of a continuous backup: which revisions it covers, where its
+// snapshots are, and at which times the cluster was observed at which revisions. The UIs draw their
+// timeline from the summary.
 
 import { decodeSample, lastSegment, readChain, type Segment } from '../backup/chain.js'
 import { frameKind, readFrameChunks } from '../backup/frames.js'
@@ -9,18 +10,24 @@ import type { RevisionSample } from '../backup/segment-header.js'
 import type { Store } from '../backup/store.js'
 
 export interface BackupTimes {
-  /** Of the newest history. Between two of them it has nothing. */
+  /**
+   * The revision ranges that the backup covers, in its newest history. It has no data for the gaps
+   * between them.
+   */
   readonly covered: readonly RevisionRange[]
-  /** Revisions of the snapshots. */
+  /** The revisions of the snapshots. */
   readonly snapshots: readonly number[]
-  /** The oldest first. */
+  /** The times at which the cluster was observed at each revision, oldest first. */
   readonly samples: readonly RevisionSample[]
 }
 
-/** Of the newest changes, whose times are read. Of older files the beginning tells one. */
+/**
+ * How many bytes of the newest segments are scanned for samples. An older segment contributes only
+ * the sample in its header.
+ */
 const scanBytesMax = 64 * 1024 * 1024
 
-/** Throws CorruptionError and NewerFormatError. */
+/** Reads the summary of the backup at `location`. Throws CorruptionError or NewerFormatError. */
 export async function readBackupTimes(
   location: string,
   environment: StoreDeps,
@@ -58,7 +65,8 @@ async function readSamples(store: Store, { name, end }: Segment): Promise<Revisi
     for (const frame of frames) {
       if (frame.kind !== frameKind.sample) continue
       const sample = decodeSample(bytes, frame)
-      // A silent night is told by its two ends.
+      // Of consecutive samples with the same revision (an idle period), keep only the first and the
+      // last.
       if (samples.at(-2)?.revision === sample.revision) samples.pop()
       samples.push(sample)
     }

@@ -1,6 +1,7 @@
-// cluster-changes.ts: what happened to a range of a running cluster. A watch from the first
-// revision on tells it all; where that was compacted, the answer names the oldest revision that is
-// left. What was there then is read, and the watch begins after it.
+// This module reads the change history of a key range from a running cluster, by watching from the
+// first revision. If that revision was compacted, the watch error names the oldest revision that
+// remains. The keys are then read at that revision and reported as puts, and the watch starts again
+// after it.
 
 import { CompactedError } from '../../connection/errors.js'
 import type { KeyRange } from '../../connection/key-range.js'
@@ -16,15 +17,16 @@ type RevisionReader = Pick<Source, 'name' | 'revision' | 'pairs' | 'get' | 'each
 export interface HistoryDeps {
   readonly readChanges: ReadChanges
   readonly clock: Clock
-  /** The same cluster at another revision. */
+  /** Returns the same cluster at another revision. */
   at(revision: number): RevisionReader
 }
 
+/** Yields the changes to `range` up to the revision of `source`, oldest first. */
 export async function* readClusterChanges(
   source: RevisionReader,
   deps: HistoryDeps,
   range: KeyRange,
-  /** Only later ones are wanted. */
+  /** Only changes after this revision are returned. */
   after = 0,
 ): AsyncGenerator<readonly Change[], void, undefined> {
   const last = await lastChange(source, range)
@@ -51,7 +53,10 @@ export async function* readClusterChanges(
   }
 }
 
-/** Of one key that is there it is known; of others, the revision of the source has to do. */
+/**
+ * Returns the revision at which the watch can stop. For a single existing key this is its mod
+ * revision; otherwise the last change is unknown and the source's revision is used.
+ */
 async function lastChange(
   source: RevisionReader,
   range: KeyRange,
@@ -61,7 +66,7 @@ async function lastChange(
   return { to: await source.revision() }
 }
 
-/** What was there, in the order in which it came there. */
+/** Yields the keys that exist in `source` as puts, ordered by mod revision. */
 async function* existingKeysAsPuts(source: RevisionReader, range: KeyRange) {
   const entries: { key: Buffer; revision: number }[] = []
   for await (const kvs of source.pairs(range)) {

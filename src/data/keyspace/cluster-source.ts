@@ -1,5 +1,6 @@
-// cluster.ts: the keys of a running cluster, now or at a revision that it still has. "Now" is the
-// newest revision when the first answer comes, and stays that one for all further answers.
+// This module implements `Source` for a running cluster, at its current revision or at an older one
+// that has not been compacted. The current revision is taken from the first response and pinned for
+// all later requests, so that they see one consistent state.
 
 import type { CallOptions } from '../../connection/calls.js'
 import type { Connection } from '../../connection/connection.js'
@@ -40,45 +41,56 @@ export interface ClusterSourceDeps {
 
 export interface ClusterSourceOptions {
   name: string
-  /** Absent: now. */
+  /** The revision to read at. The default is the current one. */
   revision?: number | undefined
-  /** What a backup knows of the changes up to a revision; undefined: nothing. */
+  /**
+   * Reads the changes up to a revision from the cluster's backup. It resolves to undefined if the
+   * backup has none.
+   */
   olderChanges?: ReadOlderChanges | undefined
 }
 
 type ReadOlderChanges = (range: KeyRange, revision: number) => Promise<OlderChanges | undefined>
 
-/** Calls that are under way at once when many single keys are asked for. */
+/** The maximum number of calls in flight when many single keys are requested. */
 const inFlightMax = 32
 
-/** Of a first page, unless its reader says how much is surely wanted. */
+/** The number of keys in the first page, unless the caller sets `firstMax`. */
 const firstPageSizeDefault = 1000
 
-/** To compare fewer keys takes less than the end of a watch, which old versions do not tell. */
+/**
+ * With fewer keys than this, comparing them all is faster than waiting for the end of a watch,
+ * which old etcd versions do not signal.
+ */
 const watchKeysMin = 20_000
 
-/** With more changes, a comparison of all keys takes less memory, and not much longer. */
+/** With more changes than this, comparing all keys takes less memory and not much more time. */
 const watchChangesMax = 50_000
 
-/** Of changes with their values, for each key that need not be read at both revisions. */
+/**
+ * A watch may deliver this many bytes of changes (values included) for each key that it saves from
+ * being read at both revisions.
+ */
 const watchBytesPerKey = 100
 
-/** A member without a leader tells nothing, and can be read all the same. */
+/** The deadline for a watch. A member without a leader sends no events, but can still be read. */
 const watchDeadlineMs = 2000
 
 /**
- * A member may take fewer operations in a transaction than by default, and some versions refuse all
- * transactions when their database is full. One range after the other is always right.
+ * The errors after which ranges are read one by one instead of in a transaction, which always
+ * works. A member may allow fewer operations per transaction than the default, and some etcd
+ * versions reject all transactions when the database is full.
  */
 const txnRejectionCodes: ReadonlySet<string> = new Set(['tooManyOps', 'noSpace', 'requestTooLarge'])
 
-/** Kine's keys are texts of SQL: none is before the one or behind the other. */
+/** Kine stores keys as SQL text, so every key lies between these two bounds. */
 const kineFirstKey = Buffer.of(1)
 const kineRangeEnd = Buffer.of(0xff)
 
 const isOpenEnded = ({ range_end: end }: DeepPartial<RangeRequest>): boolean =>
   end !== undefined && openEnd.equals(Buffer.from(end))
 
+/** Creates a source that reads from a running cluster. No request is sent until the first read. */
 export const createClusterSource = (
   deps: ClusterSourceDeps,
   options: ClusterSourceOptions,
@@ -94,11 +106,14 @@ class ClusterSource implements Source {
   readonly #readOlderChanges: ReadOlderChanges | undefined
   #revision: number | undefined
   #supportsRangeTxn = true
-  /** Kine, the etcd of k3s, finds nothing in a range without end, and takes few transactions. */
+  /**
+   * Whether the server is Kine, the etcd substitute of k3s. Kine returns nothing for an open-ended
+   * range and supports only a few kinds of transaction.
+   */
   #isKine: boolean | undefined
-  /** Of the store, as the first answer told it. */
+  /** The newest revision of the store, according to the first response. */
   #newestRevision = 0
-  /** The first answer, while its revision is awaited. */
+  /** The first request, while it is in flight. Other requests wait for it to pin the revision. */
   #pinning: Promise<void> | undefined
 
   constructor(deps: ClusterSourceDeps, { name, revision, olderChanges }: ClusterSourceOptions) {
@@ -126,8 +141,9 @@ class ClusterSource implements Source {
   }
 
   /**
-   * Only a watch is told, when it begins before that. Where nothing was compacted, it would make
-   * the server read its whole history.
+   * Returns the oldest readable revision. etcd reports it only to a watch that starts before it. A
+   * range read at revision 1 is tried first, because without a compaction that watch would make the
+   * server read its whole history.
    */
   async oldestRevision(): Promise<number> {
     const { connection, call } = this.#deps
@@ -171,10 +187,11 @@ class ClusterSource implements Source {
       rangeRaw: this.#rangeIfPermitted,
       rangeStream: (request: DeepPartial<RangeRequest>) => this.#stream(request),
     }
-    // Without values an answer has neither their sizes nor, from 3.7 on, the leases.
+    // A keys-only response has no value sizes and, since etcd 3.7, no leases.
     const keysOnly = detail === 'keys'
     const options = { keysOnly, maxKeys: firstMax ?? firstPageSizeDefault, clock, call }
-    // Who says how much is surely needed may leave early, when a stream has done too much already.
+    // A caller that sets `firstMax` may stop early, so read in pages: a stream would already have
+    // fetched too much.
     const read = firstMax === undefined ? readWholeRange : rangePages
     return read(connection, range, options)
   }
@@ -193,7 +210,7 @@ class ClusterSource implements Source {
   async *changes(range: KeyRange): AsyncGenerator<readonly Change[], void, undefined> {
     const { connection, call, clock } = this.#deps
     const { deadlineMs } = call
-    // A user may be allowed to read nothing but this range.
+    // Pin the revision with this range, because the user may not be allowed to read any other.
     if (this.#revision === undefined) await this.counts([range])
     const older = await this.#readOlderChanges?.(range, await this.revision())
     if (older !== undefined) yield* older.changes
@@ -225,7 +242,8 @@ class ClusterSource implements Source {
 
   async counts(ranges: readonly KeyRange[]): Promise<number[]> {
     const requests = ranges.map((range) => ({ ...range, count_only: true }))
-    // Many are the names of a level that was read: none of them is closed to this user.
+    // A long list of ranges comes from a directory that was just listed, so the user may read them
+    // all.
     const isMany = ranges.length > inFlightMax
     const responses = isMany
       ? this.#rangeMany(requests)
@@ -235,9 +253,11 @@ class ClusterSource implements Source {
 
   async touched(range: KeyRange, other: ComparableSource): Promise<Latin1Keys | undefined> {
     if (!(other instanceof ClusterSource) || other.timeline !== this.timeline) return undefined
-    // One key is read at once, and may be closed to this user: see #readable.
+    // A single key is faster to read directly, and the user may not be allowed to read it (see
+    // `#rangeIfPermitted`).
     if (range.range_end.length === 0) return undefined
-    // Fails as a comparison would: a watch of what lies ahead would wait for it.
+    // Counting fails for a future revision, as a comparison would. A watch would wait for that
+    // revision instead.
     const counts = await Promise.all([this.counts([range]), other.counts([range])])
     const revisions = await Promise.all([this.revision(), other.revision()])
     const [first, last] = [Math.min(...revisions) + 1, Math.max(...revisions)]
@@ -252,7 +272,9 @@ class ClusterSource implements Source {
     return findTouchedKeys(readChanges, { ranges: [range], span: { first, last }, ...limits })
   }
 
-  /** Of the leases that there are now, whatever the revision. */
+  /**
+   * Looks the lease up among the cluster's current leases, whatever the revision of this source.
+   */
   async ttlOf(lease: bigint): Promise<number | undefined> {
     const { connection, call } = this.#deps
     const { grantedTTL } = await connection.lease.leaseTimeToLive({ ID: String(lease) }, call)
@@ -269,7 +291,8 @@ class ClusterSource implements Source {
     const call = { ...this.#deps.call, ...options }
     const [first] = requests
     if (this.#supportsRangeTxn && first !== undefined && requests.length > 1) {
-      // A user may be allowed to read nothing but what is asked for.
+      // Pin the revision with a requested range, because the user may not be allowed to read any
+      // other.
       if (this.#revision === undefined) await this.#range({ ...first, count_only: true })
       const revision = String(this.#revision)
       try {
@@ -298,7 +321,9 @@ class ClusterSource implements Source {
     return results
   }
 
-  /** Asks at the revision of this source, which the first answer settles. */
+  /**
+   * Sends a range request at the revision of this source. The first response pins that revision.
+   */
   readonly #range = async (
     request: DeepPartial<RangeRequest>,
     options: CallOptions = this.#deps.call,
@@ -311,7 +336,7 @@ class ClusterSource implements Source {
       const pinRevision = (message: Buffer): void => {
         this.#revision = Number(summarizeRange(message).metadata.header?.revision)
       }
-      // A failure is for whoever asked; the next one settles the revision then.
+      // A failure is reported below, to this caller only. The next request then pins the revision.
       this.#pinning = response
         .then(pinRevision, () => {})
         .finally(() => (this.#pinning = undefined))
@@ -322,7 +347,7 @@ class ClusterSource implements Source {
       if (this.#isKine === undefined) {
         const { header } = summarizeRange(message).metadata
         this.#newestRevision = Number(header?.revision)
-        // Members of a cluster say who they are.
+        // A real etcd member reports its ID and Raft term; Kine reports 0 for both.
         this.#isKine = header?.member_id === '0' && header.raft_term === '0'
         if (this.#isKine && isOpenEnded(request)) return this.#range(request, options)
       }
@@ -333,8 +358,10 @@ class ClusterSource implements Source {
   }
 
   /**
-   * A level of names has the key that is called like it, which nobody may read whose role is about
-   * the keys below: to them it is not there. Where these are closed, too, that is an error.
+   * Like `#range`, but returns an empty response for a single key that the user may not read. A
+   * directory includes the key with its own name (`/app`), which a role for the keys below it
+   * (`/app/`) does not cover; to such a user that key does not exist. A denied range is still an
+   * error.
    */
   readonly #rangeIfPermitted = async (
     request: DeepPartial<RangeRequest>,
@@ -366,7 +393,10 @@ class ClusterSource implements Source {
     }
   }
 
-  /** With the revisions that there are, which the server does not tell. */
+  /**
+   * Turns a compacted or future revision error into a SourceError that names the revisions, which
+   * the server's message does not.
+   */
   async #explainError(error: unknown): Promise<unknown> {
     const revision = this.#revision
     if (!(error instanceof EtcdError) || revision === undefined) return error

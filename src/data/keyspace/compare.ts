@@ -1,9 +1,10 @@
-// compare.ts: what differs between two sources, key by key. Both are read in key order and merged,
-// so that memory stays flat; the answer is data, for whoever shows it or makes changes of it.
+// This module compares two sources key by key. Both are read in key order and merged, so memory use
+// is constant. The result is plain data that the caller can print or turn into a plan.
 //
-// Only values count: a key that was written again with the same value is no difference. Where both
-// sources are of one history, keys that were not changed in between need no look at their values,
-// and a cluster or its backup may know the others without reading all (touched-keys.ts).
+// Only values count: a key that was rewritten with the same value is not a difference. If both
+// sources belong to the same history, keys with equal mod revisions are skipped without reading
+// their values. A cluster or a backup may also know which keys changed (`Source.touched`), and then
+// only those are read.
 
 import type { KeyRange } from '../../connection/key-range.js'
 import type { KeyValueView } from '../../protocol/etcd/key-value-view.js'
@@ -11,7 +12,9 @@ import { lookUpKeys } from './key-lookup.js'
 import type { ComparableSource } from './source.js'
 import { restrictToKeys } from './touched-keys.js'
 
-/** Both sides have their values. At least one is there. */
+/**
+ * A key and its state on each side, with values. At least one of `before` and `after` is defined.
+ */
 export interface Difference {
   readonly key: Buffer
   readonly before: KeyValueView | undefined
@@ -24,19 +27,23 @@ interface Sides {
 }
 
 interface CompareOptions {
-  /** A key that only one side has comes without its value. */
+  /** If true, the value of a key that exists on only one side need not be read. */
   keysOnly?: boolean
-  /** Told how many keys more were compared. */
+  /** Reports progress: called with the number of keys compared since the last call. */
   onCompared?(count: number): void
 }
 
-/** In key order. Keys that are all the same come as an empty batch: somebody may wait, or stop. */
+/**
+ * Yields the differences in key order. A batch of identical keys yields an empty array, so that the
+ * caller can still pause or stop.
+ */
 export async function* compareSources(
   { before, after }: Sides,
   range: KeyRange,
   options: CompareOptions = {},
 ): AsyncGenerator<readonly Difference[], void, undefined> {
-  // A backup knows the cluster that it follows, and not the other way round.
+  // Call `touched` on the side that is not a running cluster: a backup can recognize its cluster,
+  // but not the other way round.
   const [one, other] = before.running === undefined ? [before, after] : [after, before]
   const touched = await one.touched?.(range, other)
   if (touched !== undefined) {
@@ -64,7 +71,10 @@ function isSame({ before, after }: Difference, isSameHistory: boolean): boolean 
   return before.value.equals(after.value)
 }
 
-/** As many at a time as their values allow. */
+/**
+ * Reads the values of the `changed` keys from both sides, in batches whose size depends on the size
+ * of the values.
+ */
 async function* loadValues(
   { before, after }: Sides,
   changed: readonly Difference[],
@@ -85,7 +95,7 @@ async function* loadValues(
         continue
       }
       if (!older.isReady || !newer.isReady) {
-        // First goes what holds the values that were read last.
+        // Yield the finished differences before reading more, so that their values can be freed.
         if (completed.length > 0) yield completed
         completed = []
         await Promise.all([older.fill(), newer.fill()])
@@ -103,7 +113,7 @@ async function* loadValues(
   }
 }
 
-/** Every key of both sides, with what each has of it. */
+/** Merges two sorted streams. Yields every key of either side with its state on both. */
 export async function* mergeByKey(
   before: AsyncIterable<readonly KeyValueView[]>,
   after: AsyncIterable<readonly KeyValueView[]>,
@@ -114,7 +124,8 @@ export async function* mergeByKey(
     for (;;) {
       await Promise.all(sides.map((side) => side.fill()))
       const entries: Difference[] = []
-      // Until one side has to read on: what comes next there may come before what the other has.
+      // Stop when one side has used up its batch, because its next key may sort before the other
+      // side's.
       while (older.isReady && newer.isReady && (older.next || newer.next)) {
         const order = compareKeys(older.next, newer.next)
         const [olderKv, newerKv] = [
@@ -132,13 +143,17 @@ export async function* mergeByKey(
   }
 }
 
-/** Below 0: the older side has the next key; 0: both have it. */
+/**
+ * Returns a negative number if the older side has the next key, 0 if both have it, and a positive
+ * number otherwise.
+ */
 function compareKeys(older: KeyValueView | undefined, newer: KeyValueView | undefined): number {
   if (older === undefined) return 1
   if (newer === undefined) return -1
   return older.bytes.compare(newer.bytes, newer.keyFrom, newer.keyTo, older.keyFrom, older.keyTo)
 }
 
+/** A cursor over a stream of key-value batches. */
 class BatchCursor {
   readonly #batches: AsyncIterator<readonly (KeyValueView | undefined)[]>
   #batch: readonly (KeyValueView | undefined)[] = []
@@ -149,7 +164,7 @@ class BatchCursor {
     this.#batches = batches[Symbol.asyncIterator]()
   }
 
-  /** Whether `next` is known: the next pair, or undefined at the end. */
+  /** Whether `next` is valid: either the next key-value, or undefined at the end of the stream. */
   get isReady(): boolean {
     return this.#isDone || this.#index < this.#batch.length
   }

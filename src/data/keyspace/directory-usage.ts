@@ -1,30 +1,39 @@
-// name-usage.ts: what the names on a level take, and those on the levels below it down to a depth:
-// a sum over all their keys. Keys come in order, so that a name is done with when a key lies behind
-// it.
+// This module computes the space used by each entry of a key directory, and of its subdirectories
+// down to a given depth, like `du`. Keys arrive in order, so an entry's total is final as soon as a
+// key outside it appears.
 import { prefixRange } from '../../connection/key-range.js'
 import { childPrefix, type KeyDirectory, segmentEnd, startsWith } from './key-directory.js'
 import type { KeyUsage, Source } from './source.js'
 
 export interface EntryUsage {
-  /** From the level on; it ends with the separator when there is more below. */
+  /**
+   * The path relative to the directory. It ends with the separator if the entry is a subdirectory.
+   */
   readonly path: Buffer
   keyCount: number
   bytes: number
-  /** Of older revisions and deleted keys; undefined where only the present is known. */
+  /**
+   * The size of older revisions and deleted keys, or undefined if the source knows only the current
+   * state.
+   */
   pastBytes: number | undefined
 }
 
 interface DirectoryUsage {
-  /** The largest first. */
+  /** The entries, largest first. */
   readonly names: readonly EntryUsage[]
-  /** Smaller names that found no place among them. */
+  /** The number of smaller entries that were omitted to stay within the limit. */
   readonly omittedCount: number
   readonly total: EntryUsage
 }
 
-/** More names than anybody reads. A level may have millions, and each takes memory here. */
+/**
+ * The default limit on entries, more than a user would read. A directory may have millions, and
+ * each one takes memory.
+ */
 const entriesMaxDefault = 100_000
 
+/** Sums the space used by the keys below `directory`, for each entry down to `depthMax`. */
 export async function measureDirectory(
   source: Pick<Source, 'usage'>,
   directory: KeyDirectory,
@@ -33,7 +42,9 @@ export async function measureDirectory(
   const base = childPrefix(directory)
   const total = emptyUsage(base)
   const largest = new LargestEntries(namesMax)
-  /** What the last key lies below, outermost first, and where that begins in its keys. */
+  /**
+   * The subdirectories that contain the last key, outermost first, each with its full key prefix.
+   */
   const ancestors: { name: EntryUsage; below: Buffer }[] = []
   for await (const keys of source.usage(prefixRange(base))) {
     for (let from = 0; from < keys.length; ) {
@@ -70,8 +81,8 @@ export async function measureDirectory(
 }
 
 /**
- * Where the keys end that lie below it; the first one does. They are in order: steps that grow as
- * long as they stay below find the end without a look at most of them.
+ * Returns the index after the last of `keys` that starts with `prefix`; the key at `first` does.
+ * The keys are sorted, so an exponential search skips most of them.
  */
 function endOfPrefix(keys: readonly KeyUsage[], first: number, prefix: Buffer): number {
   let end = first + 1
@@ -107,7 +118,9 @@ function addUsage(
   return entry
 }
 
-/** Keeps the largest names; twice as many as wanted are held before the smaller half goes. */
+/**
+ * Keeps the largest entries. It collects up to twice the limit and then discards the smaller half.
+ */
 class LargestEntries {
   readonly #max: number
   #entries: EntryUsage[] = []

@@ -1,20 +1,27 @@
-// variables.ts: the keys of a level as variables of a program's environment:
+// This module turns the keys of a directory into environment variables:
 //
-//     below `app`:  app/db/host  is  DB_HOST        app/2fa.secret  is  _2FA_SECRET
+//     below `app`:  app/db/host  becomes  DB_HOST        app/2fa.secret  becomes  _2FA_SECRET
 //
-// All or nothing: a program that lacks one of its settings, or has that of another key, does harm.
+// It fails unless every key can be converted, because a program that lacks a setting, or gets the
+// value of another key, can do harm.
 import { isUtf8 } from 'node:buffer'
 import { quoteGoString } from '../../protocol/etcd/quote.js'
 import { childPrefix, directoryRanges, type KeyDirectory } from './key-directory.js'
 import { type Source, SourceError } from './source.js'
 
-/** More than any program has, and than systems let it have. */
+/** This is more than any program needs, and more than operating systems allow. */
 const variablesMax = 10_000
 
-/** What decides which code runs is not for whoever may write a key. */
+/**
+ * These variables control which code runs, so permission to write a key must not be enough to set
+ * them.
+ */
 const reservedNames = /^(PATH|NODE_OPTIONS|BASH_ENV|LD_.*|DYLD_.*)$/
 
-/** @throws SourceError for a key that cannot be one, or that has the name of another */
+/**
+ * Returns the variables for the keys of `directory`. Throws SourceError if a key cannot be a
+ * variable, or if two keys map to the same name.
+ */
 export async function readEnvVariables(
   source: Source,
   directory: KeyDirectory,
@@ -47,7 +54,7 @@ export async function readEnvVariables(
 
 function variableName(key: Buffer, directory: KeyDirectory): string {
   const prefix = childPrefix(directory)
-  // The key that is called like the level has its last name.
+  // The key with the directory's own name is named after its last path segment.
   const isBelow = key.length >= prefix.length
   const separator = `${directory.separator}`
   const path = isBelow ? `${key.subarray(prefix.length)}` : `${key}`.split(separator).at(-1)
@@ -58,7 +65,7 @@ function variableName(key: Buffer, directory: KeyDirectory): string {
   return /^\d/.test(name) ? `_${name}` : name
 }
 
-/** A line for a shell, a file of variables, or `import`. */
+/** Formats a variable as a `NAME=value` line for a shell, a .env file or `import`. */
 export function formatAssignment([name, value]: readonly [string, string]): string {
   if (/^[\w%+,./:=@-]*$/.test(value)) return `${name}=${value}\n`
   if (!value.includes("'")) return `${name}='${value}'\n`

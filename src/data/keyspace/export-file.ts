@@ -1,13 +1,14 @@
-// export-file.ts: keys as lines of JSON, for people, for version control and for `import`. The
-// first line says what they are of, the last one that all of them are there:
+// This module reads an export file as a `Source`. An export is written as JSON Lines, so that it
+// suits readers, version control and `import`. The first line describes the export, and the last
+// line shows that it is complete:
 //
 //     {"tsctlExport":1,"from":"staging:2379","prefix":"app","separator":"/","revision":7,"count":2}
 //     {"key":"app/a","value":"1"}
 //     {"key":"app/b","valueBase64":"/w==","lease":"694d81417acd4a0b","ttl":60}
 //     {"end":2}
 //
-// Keys are in order. What is not text is base64, in a field whose name says so. A file without its
-// end was cut off, and nothing of it is taken.
+// Keys are sorted. Data that is not text is stored in base64, in a field whose name ends in
+// `Base64`. A file without the last line was truncated and is rejected as a whole.
 import type { KeyValueView } from '../../protocol/etcd/key-value-view.js'
 import { compareToRange, createExportSource, type ExportSource } from './export-source.js'
 import { isInDirectory, type KeyDirectory } from './key-directory.js'
@@ -15,16 +16,18 @@ import { createKeyValue } from './key-values.js'
 import { type ReadDetail, SourceError } from './source.js'
 import { type LinePosition, readLines, startOfText, type TextInput } from './text-lines.js'
 
-/** Of the format; a file with a higher one was written by a newer version. */
+/** The version of the export format. A file with a higher one was written by a newer tsctl. */
 export const exportVersion = 1
 
 /** Persisted format: the first line of an export. */
 export interface StoredExportHeader {
   tsctlExport: number
   from: string
-  /** As it was named; every key is it or is below it. */
+  /** The prefix as the user gave it. Every key equals it or lies below it. */
   prefix: Uint8Array
-  /** What stands between the names of keys: it decides what is below the prefix. */
+  /**
+   * The separator between the path segments of keys. It determines which keys lie below the prefix.
+   */
   separator: Uint8Array
   revision: number
   count: number
@@ -35,7 +38,7 @@ export interface StoredExportRow {
   key: Uint8Array
   value: Uint8Array
   lease: string | undefined
-  /** Seconds that the lease was granted for. */
+  /** The TTL in seconds that the lease was granted with. */
   ttl: number | undefined
 }
 
@@ -54,20 +57,25 @@ export interface StoredExportEnd {
 
 export type Fields = Readonly<Record<string, unknown>>
 
+/** One parsed record of an export file, with its line number. */
 export interface Row {
   readonly line: number
   readonly fields: Fields
 }
 
-/** Rows that follow each other, and where reading can begin to get them again. */
+/** Consecutive rows, and the position from which they can be read again. */
 export interface RowBatch {
   readonly position: LinePosition
   readonly rows: readonly Row[]
 }
 
-/** How a format is read, from a place on that an earlier reading has told. */
+/**
+ * Parses one export format into rows, starting at the start of the file or at a position from an
+ * earlier read.
+ */
 export type ReadRows = (text: TextInput, from: LinePosition) => AsyncIterable<RowBatch>
 
+/** Parses JSON Lines into rows, skipping blank lines. */
 export const readJsonRows: ReadRows = async function* (text, from) {
   for await (const { lines, ...position } of readLines(text, from)) {
     const rows: Row[] = []
@@ -80,7 +88,10 @@ export const readJsonRows: ReadRows = async function* (text, from) {
   }
 }
 
-/** Reads the whole file once, so that a broken one is refused before anything is done. */
+/**
+ * Opens an export file as a source. It validates the whole file first, so that a damaged one is
+ * rejected before anything is written.
+ */
 export async function openExportFile(
   text: TextInput & { close(): Promise<void> },
   readRows: ReadRows,
@@ -110,19 +121,22 @@ export async function openExportFile(
         if (kvs.length > 0) yield kvs
         if (isPastRange) return
       }
-      // Keys that are missing now would be deleted by --prune.
+      // The end line has disappeared. Fail, because --prune would delete the keys that are now
+      // missing.
       throw new SourceError(`${name} was changed while it was read`)
     },
   })
 }
 
-/** The first key of a portion, and where that begins. */
+/**
+ * An entry of the sparse index: the first key of a batch of rows, and the position of the batch.
+ */
 interface IndexEntry {
   key: Buffer
   position: LinePosition
 }
 
-/** Where a reading begins that does not miss the key. */
+/** Returns the position from which to read in order to find `key`. */
 function seekPosition(keyIndex: readonly IndexEntry[], key: Buffer): LinePosition {
   let [low, high] = [0, keyIndex.length]
   while (low < high) {
@@ -133,6 +147,10 @@ function seekPosition(keyIndex: readonly IndexEntry[], key: Buffer): LinePositio
   return keyIndex[low - 1]?.position ?? startOfText
 }
 
+/**
+ * Validates the rows of an export, and collects its header fields, lease TTLs and a sparse key
+ * index.
+ */
 class ExportIndexer {
   readonly #name: string
   readonly index: IndexEntry[] = []
@@ -186,7 +204,10 @@ class ExportIndexer {
     return key
   }
 
-  /** @throws SourceError unless everything that the export had is there */
+  /**
+   * Returns this object if the file was complete. Throws SourceError if any part of the export is
+   * missing.
+   */
   finish(): this {
     if (this.#header === undefined) throw new SourceError(`${this.#name} is empty`)
     const { count } = this.#header
@@ -207,9 +228,15 @@ const missingValueMessage = (fields: Fields): string =>
 export const lineError = (name: string, line: number, problem: string): SourceError =>
   new SourceError(`${name}, line ${line}: ${problem}`)
 
-/** Most lines. JSON.parse() takes twice as long, and keeps short texts until the memory is full. */
+/**
+ * Matches most lines without JSON.parse(), which takes twice as long and retains short strings
+ * until memory is full.
+ */
 const simpleRowPattern = /^\{"key":"([^"\\\p{Cc}]*)","value":"([^"\\\p{Cc}]*)"\}\r?$/u
 
+/**
+ * Parses one line as a JSON object. Throws SourceError, with `name` and `line`, if it is not one.
+ */
 export function parseJsonLine(
   text: string,
   { name, line }: { name: string; line: number },
@@ -220,11 +247,14 @@ export function parseJsonLine(
     const value: unknown = JSON.parse(text)
     if (typeof value === 'object' && value !== null && !Array.isArray(value)) return value as Fields
   } catch {
-    // Said below.
+    // The error is thrown below.
   }
   throw lineError(name, line, 'it is not a JSON object')
 }
 
+/**
+ * Returns `row` if it is an export header of a supported version, and throws SourceError otherwise.
+ */
 export function validateHeader(row: Fields, name: string): Fields {
   if (typeof row.tsctlExport !== 'number') {
     throw new SourceError(`${name} was not written by \`tsctl export\``)
@@ -233,7 +263,7 @@ export function validateHeader(row: Fields, name: string): Fields {
   throw new SourceError(`${name} was written by a newer tsctl: its format is ${row.tsctlExport}`)
 }
 
-/** Of a header, which names a prefix and mostly a separator. */
+/** Returns the directory that an export header names. The separator defaults to `/`. */
 export function headerDirectory(header: Fields): KeyDirectory {
   const [prefix, separator] = [rowBytes(header, 'prefix'), rowBytes(header, 'separator')]
   return {
@@ -264,6 +294,7 @@ function rowKeyValue(
   return createKeyValue({ key, value, lease: rowLease(fields) })
 }
 
+/** Returns the hexadecimal `lease` field of a row as a lease ID, or 0n if there is no valid one. */
 export function rowLease({ lease }: Fields): bigint {
   const isLeased = typeof lease === 'string' && /^[0-9a-f]{1,16}$/i.test(lease)
   return isLeased ? BigInt.asIntN(64, BigInt(`0x${lease}`)) : 0n
@@ -272,6 +303,10 @@ export function rowLease({ lease }: Fields): bigint {
 const hasBytes = (row: Fields, field: string): boolean =>
   typeof row[field] === 'string' || typeof row[`${field}Base64`] === 'string'
 
+/**
+ * Returns the bytes of `field`, which a row stores as text or, under the name `<field>Base64`, in
+ * base64.
+ */
 export function rowBytes(row: Fields, field: string): Buffer | undefined {
   const text = row[field]
   if (typeof text === 'string') return Buffer.from(text)

@@ -1,6 +1,6 @@
-// export-folder.ts: reads what `export --to-dir` wrote, and what people changed in it since: a new
-// file is a new key, a changed one a new value. All names are looked at first; values are read when
-// they are asked for.
+// This module reads a directory written by `export --to-dir` as a `Source`, including any edits
+// made since: a new file is a new key, and a changed file is a new value. All file names are
+// checked when the directory is opened; values are read lazily.
 import path from 'node:path'
 import type { Files } from '../../platform/files.js'
 import type { KeyValueView } from '../../protocol/etcd/key-value-view.js'
@@ -35,11 +35,14 @@ import { startOfText, textFromBuffer } from './text-lines.js'
 interface FolderOptions {
   files: Files
   folder: string
-  /** Without it, all files of the export must be there: who lacks one could delete its key. */
+  /**
+   * If false, the directory must have as many files as were exported, because a missing file could
+   * cause its key to be deleted.
+   */
   mayLackFiles: boolean
 }
 
-/** Fails for whatever could not be read later. */
+/** Opens an export directory. It fails now for anything that could not be read later. */
 export async function openExportFolder(options: FolderOptions): Promise<ExportSource> {
   const { files, folder, mayLackFiles } = options
   const metadata = await readMetadata(files, folder)
@@ -76,7 +79,7 @@ export async function openExportFolder(options: FolderOptions): Promise<ExportSo
 
 const noBytes = Buffer.alloc(0)
 
-/** The one that editors add, on Windows of two bytes. */
+/** Removes the final line ending that editors add: LF, or CRLF on Windows. */
 function stripLineEnding(content: Buffer): Buffer {
   if (content.at(-1) !== 0x0a) return content
   return content.subarray(0, content.at(-2) === 0x0d ? -2 : -1)
@@ -85,7 +88,7 @@ function stripLineEnding(content: Buffer): Buffer {
 const batchMax = 64
 
 interface FolderMetadata extends Omit<ExportContents, 'name' | 'pairs' | 'close'> {
-  /** By key, as latin1. */
+  /** The metadata of each listed key, indexed by the key decoded as latin1. */
   keys: ReadonlyMap<string, { lease: bigint; endsLine: boolean }>
 }
 
@@ -128,7 +131,7 @@ interface KeyFile {
   file: string
 }
 
-/** In key order. */
+/** Finds all key files below `folder` and returns them in key order. */
 async function findKeyFiles(
   files: Files,
   folder: string,
@@ -170,10 +173,13 @@ async function findKeyFiles(
   return entries
 }
 
-/** More than any server takes for a value. */
+/** This is more than any server accepts for a value. */
 const valueBytesMax = 64 * 1024 * 1024
 
-/** Opens each file once, so that one which cannot be read is known before anything is written. */
+/**
+ * Checks a directory entry and returns its type. Each file is opened once, so that an unreadable
+ * one is found before anything is written.
+ */
 async function checkEntry(
   files: Files,
   folder: string,

@@ -1,5 +1,5 @@
-// exported.ts: what an export is as a source, whether it is a file or a folder: the keys of one
-// level as they were at one revision, without any history.
+// This module implements `Source` for an export, whether it is a file or a directory. An export
+// holds the keys of one key directory at one revision, and has no history.
 
 import { type KeyRange, openEnd } from '../../connection/key-range.js'
 import type { KeyValueView } from '../../protocol/etcd/key-value-view.js'
@@ -12,14 +12,15 @@ export interface ExportSource extends Source {
   readonly count: number
 }
 
+/** What the reader of one export format provides to `createExportSource`. */
 export interface ExportContents {
   name: string
   directory: KeyDirectory
   revision: number
   count: number
-  /** In key order. */
+  /** Yields the key-values of `range` in key order. */
   pairs(range: KeyRange, options?: ReadOptions): AsyncIterable<readonly KeyValueView[]>
-  /** Seconds that each lease was granted for. */
+  /** The TTL in seconds that each lease was granted with. */
   ttls: ReadonlyMap<bigint, number | undefined>
   close(): Promise<void>
 }
@@ -29,7 +30,7 @@ export function createExportSource({ revision, ttls, ...contents }: ExportConten
   return {
     ...contents,
     pairs: (range, options) => filterBatches(pairs(range, options), options),
-    // Its keys have no revisions: only values can be compared.
+    // Exported keys have no revisions, so the timeline is unique and only values can be compared.
     timeline: {},
     revision: async () => revision,
     changes() {
@@ -46,7 +47,10 @@ export function createExportSource({ revision, ttls, ...contents }: ExportConten
   }
 }
 
-/** In one reading: to find the first key of a range takes that of many others. */
+/**
+ * Counts the keys of all ranges in a single pass, because seeking to the start of a range costs as
+ * much as reading many keys.
+ */
 async function countRanges(
   pairs: ExportContents['pairs'],
   ranges: readonly KeyRange[],
@@ -85,7 +89,7 @@ async function readKey(
   return undefined
 }
 
-/** Where a key lies: before a range, in it, or behind it. */
+/** Returns -1 if `key` sorts before the range, 0 if it is inside, and 1 if it sorts after it. */
 export function compareToRange(key: Buffer, { key: from, range_end: end }: KeyRange): -1 | 0 | 1 {
   if (key.compare(from) < 0) return -1
   if (end.length === 0) return key.equals(from) ? 0 : 1

@@ -1,32 +1,44 @@
-// file-names.ts: keys as paths of files, and back. Each name of a key is that of a folder or file,
-// written so that every system can have it and the way back gives the same bytes:
+// This module maps keys to file paths and back, for `export --to-dir`. Each path segment of a key
+// becomes a directory or file name, escaped so that it is valid on every file system and decodes to
+// the same bytes:
 //
-//     db/host        db/host            what file systems refuse or change is a byte in hex
-//     db/a:b         db/a%3Ab
-//     db             db/%value          a key that has others below it
+//     db/host        db/host
+//     db/a:b         db/a%3Ab           bytes that file systems reject or alter are written in hex
+//     db             db/%value          a key that has other keys below it
 //     db//x  db/     db/%empty/x  db/%empty
-//     (300 times a)  aaa…%more/aaa…     a name that is too long goes on in the next one
+//     (300 times a)  aaa…%more/aaa…     a name that is too long continues in the next one
 //
-// Names that begin with a dot or end with ~ are no keys: editors, git and systems leave such files.
+// Names that start with a dot or end with `~` are not keys, because editors, git and operating
+// systems create such files.
 import { isUtf8 } from 'node:buffer'
 
 const [valueMarker, emptyMarker, continuationMarker] = ['%value', '%empty', '%more'] as const
 
-/** Bytes; most systems allow 255, encrypted folders 143. */
+/** Most file systems allow names of 255 bytes, but encrypted directories allow only 143. */
 const nameBytesMax = 140
 
-/** The path of a key below the level; undefined: of the key that is named like the level. */
+/**
+ * Returns the file path, as a list of names, for a key relative to the exported directory. Pass
+ * undefined for the key that has the directory's own name.
+ */
 export function keyToFileNames(key: Buffer | undefined, separator: Buffer): string[] {
   if (key === undefined) return [valueMarker]
   return split(key, separator).flatMap(encodeSegment)
 }
 
-/** Where a key moves when others turn up below it. */
+/**
+ * The name of the file that holds a key's value when other keys exist below it, so that its own
+ * name is a directory.
+ */
 export const valueFileName = valueMarker
 
+/**
+ * Returns whether a file name is ignored because editors, git or operating systems create such
+ * files.
+ */
 export const isIgnoredName = (name: string): boolean => name.startsWith('.') || name.endsWith('~')
 
-/** Undefined: the path is that of no key. */
+/** Returns the key that a file path encodes, or undefined if the path is not a valid encoding. */
 export function fileNamesToKey(
   names: readonly string[],
   { basis, separator }: { basis: Buffer; separator: Buffer },
@@ -36,7 +48,7 @@ export function fileNamesToKey(
     const isLast = at === names.length - 1
     if (name === valueMarker && isLast) {
       const folder = Buffer.concat(parts)
-      // What the level is called; the level of all keys is called nothing.
+      // The key is the directory's own name. The root directory, which holds all keys, has none.
       return folder.length === 0 ? undefined : folder.subarray(0, -separator.length)
     }
     const isContinued = name.endsWith(continuationMarker) && !isLast
@@ -61,7 +73,7 @@ function split(key: Buffer, separator: Buffer): Buffer[] {
 const percentEncode = (text: string | Buffer): string =>
   Buffer.from(text).toString('hex').toUpperCase().replace(/../g, '%$&')
 
-/** Windows has devices of these names, in every folder and with every ending. */
+/** Windows reserves these names for devices, in every directory and with every extension. */
 const windowsDevicePattern = /^(con|prn|aux|nul|com\d|lpt\d)(?=\.|$)/i
 
 function encodeSegment(segment: Buffer): string[] {
@@ -98,7 +110,10 @@ const forbiddenPattern = /[\x00-\x1f\x7f<>:"/\\|?*%]/
 const escapeAscii = (character: string): string =>
   forbiddenPattern.test(character) ? percentEncode(character) : character
 
-/** Letters that have no second form, by case or composition, which a system could choose. */
+/**
+ * Escapes each character of `text`. A non-ASCII character stays unescaped only if it is a letter or
+ * digit that a file system will not change by case folding or Unicode normalization.
+ */
 function escapeCharacters(text: string): string[] {
   const isNormalized = text.normalize('NFC') === text
   return Array.from(text, (character) => {
@@ -109,7 +124,10 @@ function escapeCharacters(text: string): string[] {
   })
 }
 
-/** For a name that differs from another one in case alone: the first such letter in hex. */
+/**
+ * Makes `name` distinct from `other`, which differs only in case, by escaping the first letter that
+ * differs.
+ */
 export function distinctName(name: string, other: string): string {
   const at = Array.from(name).findIndex((letter, index) => letter !== Array.from(other)[index])
   const letters = Array.from(name)
@@ -119,7 +137,7 @@ export function distinctName(name: string, other: string): string {
 function decodeName(name: string): Buffer | undefined {
   if (name === emptyMarker) return Buffer.alloc(0)
   const parts: Buffer[] = []
-  // A system may hand out composed letters in parts.
+  // A file system may return accented letters in decomposed form.
   for (const [text] of name.normalize('NFC').matchAll(/%[0-9a-f]{2}|%|[^%]+/gi)) {
     if (text === '%') return undefined
     parts.push(text.startsWith('%') ? Buffer.from(text.slice(1), 'hex') : Buffer.from(text))
@@ -128,22 +146,23 @@ function decodeName(name: string): Buffer | undefined {
 }
 
 /**
- * What the folder says as a whole, in lines of JSON like an export file, without the values:
+ * The name of the metadata file of an export directory. It is in JSON Lines like an export file,
+ * but has no values:
  *
  *     {"tsctlExport":1,"from":"staging:2379","prefix":"app","separator":"/","revision":7,"count":3}
  *     {"key":"app/b","lease":"694d81417acd4a0b","ttl":60}
  *     {"key":"app/pem","endsLine":true}
  *     {"end":3}
  *
- * It has a line for keys with a lease and for values that end with a line end. Everywhere else the
- * one that editors add to a file is left out.
+ * It has a line for each key that has a lease or whose value ends with a line ending. For all other
+ * keys, the final line ending that editors add to a file is removed on reading.
  */
 export const metadataFileName = '%export.jsonl'
-/** An export that is under way. */
+/** The name under which an export is written while it is in progress. */
 export const stagingName = '%new'
 
 /**
- * Files of keys in a folder. Their names are kept in memory, and systems take milliseconds for
- * each; nobody edits so many. One file has room for any number.
+ * The maximum number of key files in an export directory. Their names are kept in memory, each file
+ * costs milliseconds, and no user edits that many by hand. An export to a single file has no limit.
  */
 export const folderKeysMax = 100_000

@@ -1,8 +1,12 @@
-// followed-cluster.ts: the cluster that a backup follows, as the backup sees it when both are
-// compared: is this still the cluster whose changes it has, and what came behind them?
+// This module supports comparing a continuous backup with a running cluster. It verifies that the
+// cluster is still the one whose changes the backup holds, and finds the keys that changed after
+// the backup's last revision.
 //
 //     backup     moment ─── changes ─── last
-//     watch                             last ─── now      unless the last change differs
+//     watch                             last ─── now
+//
+// The watch starts at the backup's last revision. If the changes of that revision differ from those
+// in the backup, the result is discarded.
 
 import { openEnd } from '../../connection/key-range.js'
 import type { PastSpan } from '../../connection/past-events.js'
@@ -23,13 +27,15 @@ import type { Store } from '../backup/store.js'
 import type { Latin1Keys, LiveCluster } from './source.js'
 import { findTouchedKeys } from './touched-keys.js'
 
-/** Of what came since, with its values. */
+/** The maximum size of the changes since the end of the backup, including their values. */
 const watchBytesMax = 16 * 1024 * 1024
 
-/** To ask a restored cluster more often would take longer than to compare all its keys. */
+/**
+ * Sampling a restored cluster more often than this would take longer than comparing all its keys.
+ */
 const samplesMax = 3
 
-/** A member that says nothing can be read all the same. */
+/** The deadline for each call. A member that sends no watch events can still be read. */
 const call = { deadlineMs: 2000 }
 
 interface BackupDeps {
@@ -40,8 +46,9 @@ interface BackupDeps {
 }
 
 /**
- * Keys that were changed since the backup ends, up to the revision of the cluster. Undefined: there
- * are more than `keysMax` changes, or nothing says that this is the cluster that was followed.
+ * Returns the keys that changed between the end of the backup and the cluster's revision. Returns
+ * undefined if there are more than `keysMax` changes, or if the cluster cannot be confirmed to be
+ * the one that was backed up.
  */
 export async function keysChangedSinceBackup(
   { store, chain, history, clock }: BackupDeps,
@@ -59,12 +66,13 @@ export async function keysChangedSinceBackup(
     { connection, clock },
     { revision, recorded: known, maxSamples: samplesMax },
   )
-  // Whoever may not ask for it may read the keys all the same.
+  // A user who may not query the cluster's status may still be allowed to read the keys.
   const position = await pendingPosition.catch(() => undefined)
   if (position === undefined || historyMismatch(known, position) !== undefined) return undefined
   const lastRevisionChanges: Change[] = []
   async function* readChanges(span: PastSpan) {
-    // Behind a compaction a deletion may be gone, and a watch would wait for it.
+    // Fail if the preceding revision was compacted: a deletion may be gone, and the watch would
+    // wait for it.
     await connection.rangeRaw({ key: openEnd, revision: String(span.from - 1) }, call)
     for await (const changes of connection.pastEvents(span, call)) {
       lastRevisionChanges.push(...changes.filter((change) => change.revision === span.from))

@@ -1,23 +1,31 @@
-// level.ts: PREFIX as a level of names, which is how new commands read it: `/app` is the key `/app`
-// and everything below `/app/`, and never `/application`.
+// This module treats a key prefix as a directory, which is how the commands that etcdctl lacks
+// interpret PREFIX: `/app` means the key `/app` and everything below `/app/`, but never
+// `/application`.
 //
-// Names end before a separator. One at the very beginning of a name belongs to it, because keys
-// mostly begin with one and a level whose only name is empty would tell nothing:
+// Keys are split into path segments at a separator. A separator at the very start of a segment
+// belongs to that segment, because most keys start with one, and a listing whose only entry is
+// empty would be useless:
 //
-//     /app/db/host     on the level of all keys:  /app/
-//                      below /app:                db/
+//     /app/db/host     entry in the root directory:  /app/
+//                      entry below /app:             db/
 import { type KeyRange, prefixRange } from '../../connection/key-range.js'
 import { type KeyDirectory, SourceError } from './source.js'
 
 export type { KeyDirectory }
 
-/** What the names of the level have in front of them. */
+/**
+ * Returns the prefix that all keys below the directory share: its own prefix with a trailing
+ * separator, or nothing for the root.
+ */
 export function childPrefix({ prefix, separator }: KeyDirectory): Buffer {
   const needsNoSeparator = prefix.length === 0 || endsWith(prefix, separator)
   return needsNoSeparator ? prefix : Buffer.concat([prefix, separator])
 }
 
-/** The keys of the level, in key order: the one that is called like it, and those below it. */
+/**
+ * Returns the key ranges of the directory in key order: the key with the directory's own name, then
+ * the keys below it.
+ */
 export function directoryRanges(directory: KeyDirectory): KeyRange[] {
   const prefixBelow = childPrefix(directory)
   const ownKey = { key: directory.prefix, range_end: Buffer.alloc(0) }
@@ -26,10 +34,14 @@ export function directoryRanges(directory: KeyDirectory): KeyRange[] {
     : [ownKey, prefixRange(prefixBelow)]
 }
 
+/** Returns whether `key` is the directory's own key or lies below it. */
 export const isInDirectory = (key: Buffer, directory: KeyDirectory): boolean =>
   key.equals(directory.prefix) || startsWith(key, childPrefix(directory))
 
-/** Where the name that begins at `at` ends, its separator included; undefined: with the key. */
+/**
+ * Returns the end of the path segment that starts at `offset`, including its separator, or
+ * undefined if the segment runs to the end of the key.
+ */
 export function segmentEnd(key: Buffer, offset: number, separator: Buffer): number | undefined {
   const searchStart = startsWith(key, separator, offset) ? offset + separator.length : offset
   const index = key.indexOf(separator, searchStart)
@@ -44,10 +56,11 @@ const endsWith = (bytes: Buffer, end: Buffer): boolean =>
   bytes.length >= end.length && startsWith(bytes, end, bytes.length - end.length)
 
 /**
- * Where keys go that stand below `from`: to `new` as to `new/`, so that no name runs into another.
+ * Returns the prefix that replaces `from` when keys are copied to `to`. Both `new` and `new/` name
+ * the same destination, so that two path segments are never joined:
  *
  *     app -> new      app/a becomes new/a
- *     app/ -> new     the same, and `app` itself stays out
+ *     app/ -> new     the same, but the key `app` itself is not included
  *     (all) -> new    app/a becomes new/app/a
  */
 export function destinationPrefix(from: Buffer, to: Buffer, separator: Buffer): Buffer {
@@ -58,7 +71,10 @@ export function destinationPrefix(from: Buffer, to: Buffer, separator: Buffer): 
   return hasExtraSeparator ? to.subarray(0, -separator.length) : to
 }
 
-/** The part of a level that a source knows. @throws SourceError if it knows nothing of it */
+/**
+ * Returns the part of the `requested` directory that `source` covers; an export covers only one
+ * directory. Throws SourceError if the two do not overlap.
+ */
 export function coveredDirectory(
   source: { name: string; directory?: KeyDirectory },
   requested: KeyDirectory,

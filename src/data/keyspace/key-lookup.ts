@@ -1,11 +1,11 @@
-// each-key.ts: the pairs of many keys that are known by name, a portion at a time: few enough bytes
-// to stay in memory however large the values are, and few calls however many keys there are.
+// This module looks up a long list of keys in batches. The batches are small enough to fit in
+// memory however large the values are, and they need few calls however many keys there are.
 //
-// Keys that stand side by side are read as one range, as those of a level that was deleted. Where
-// others stand between them they are asked for by name, many in a transaction:
+// Adjacent keys, such as those of a deleted directory, are read as one range. If other keys lie
+// between them, they are requested individually, many in one transaction:
 //
-//     wanted    a b c d e f …                 one range from a to f
-//     wanted    a · · · · · · · b · · · c     three ranges of one key
+//     requested   a b c d e f …                one range from a to f
+//     requested   a · · · · · · · b · · · c    three single-key ranges
 
 import type { CallOptions } from '../../connection/calls.js'
 import { openEnd } from '../../connection/key-range.js'
@@ -16,10 +16,13 @@ import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { decodeKeyValues } from './key-values.js'
 import type { LookupOptions, LookupResults, Source } from './source.js'
 
-/** Values of a portion, unless it is one key. */
+/** The target size of the values in a batch. A single value may be larger. */
 const batchBytes = 4 * 1024 * 1024
 
-/** Of any source. Clusters and files have ways of their own. */
+/**
+ * Looks up `keys` in any source. Clusters and files provide a faster `each` method, which is used
+ * if present.
+ */
 export function lookUpKeys(
   source: Pick<Source, 'get' | 'each'>,
   keys: readonly Buffer[],
@@ -47,8 +50,9 @@ async function* lookUpOneByOne(
 }
 
 /**
- * Of a file, in which a key costs far more by itself than in a row. It reads on from the first
- * key until there are more others than wanted ones, and finds the rest one by one.
+ * Looks up `keys` in a file source, where a single lookup costs far more than a sequential read. It
+ * scans from the first key until it has read more unrequested keys than requested ones, then looks
+ * up the rest one by one.
  */
 export async function* lookUpByScan(
   source: Pick<Source, 'get' | 'pairs'>,
@@ -58,7 +62,7 @@ export async function* lookUpByScan(
   const [first] = keys
   let [doneCount, readCount] = [0, 0]
   if (first !== undefined && keys.length >= rangeKeysMin && areAscending(keys)) {
-    // Without an end, so that one reading of a file serves later questions, too.
+    // The range is open-ended so that one pass over the file also serves later lookups.
     const range = { key: first, range_end: openEnd }
     for await (const kvs of source.pairs(range, { detail: keysOnly ? 'keys' : 'values' })) {
       const results = matchKeys(keys.slice(doneCount), kvs)
@@ -71,32 +75,41 @@ export async function* lookUpByScan(
   yield* lookUpOneByOne(source, keys.slice(doneCount))
 }
 
-/** All at the revision of a source. */
+/** Sends range requests, all at the revision of one source. */
 export interface RangeReader {
   range(request: DeepPartial<RangeRequest>, options?: CallOptions): Promise<Buffer>
-  /** Many for the price of one call. */
+  /** Sends many range requests in one call. */
   ranges(requests: readonly DeepPartial<RangeRequest>[], options?: CallOptions): Promise<Buffer[]>
 }
 
-/** Operations that etcd takes in a transaction. */
+/** etcd's default limit on the number of operations in a transaction. */
 export const operationsMax = 128
 
-/** Keys of a portion: of the first, when nobody knows how large values are, and of any. */
+/**
+ * The number of keys in the first batch, when the value sizes are still unknown, and the maximum in
+ * any batch.
+ */
 const [firstBatchKeys, batchKeysMax] = [operationsMax, 4096]
 
-/** Of a portion that is asked for by name: some transactions at once. */
+/**
+ * The maximum number of keys in a batch that is requested key by key: a few concurrent
+ * transactions.
+ */
 const individualKeysMax = 8 * operationsMax
 
-/** Fewer keys are not worth the chance that others stand between them. */
+/** For fewer keys, a range read is not worth the risk that other keys lie between them. */
 const rangeKeysMin = 16
 
-/** Portions that are asked for by name after one with other keys in between. */
+/** After a range read has met too many other keys, this many batches are requested key by key. */
 const individualBatchCount = 16
 
-/** Of an answer, when it could be a smaller one. */
+/** The size limit for a response, applied whenever the request could be retried with fewer keys. */
 const receiveMaxBytes = 4 * batchBytes
 
-/** Remembers from one question to the next how large values are, and how keys lie. */
+/**
+ * Looks up keys in a cluster. It remembers between lookups how large the values are and whether the
+ * keys tend to be adjacent.
+ */
 export class ClusterKeyLookup {
   readonly #reader: RangeReader
   #keysMax = firstBatchKeys
@@ -125,7 +138,10 @@ export class ClusterKeyLookup {
     }
   }
 
-  /** Undefined: there are others in between, or too many bytes. */
+  /**
+   * Reads `keys` as one range. Returns undefined if too many other keys lie between them or the
+   * response is too large.
+   */
   async #readAsRange(
     keys: readonly Buffer[],
     keys_only: boolean,
@@ -142,7 +158,7 @@ export class ClusterKeyLookup {
         return keys.map((_, at) => results[at])
       }
     } catch (error) {
-      // A user may be allowed to read these keys and nothing between them.
+      // The user may be allowed to read these keys but not those between them.
       const isDenied = error instanceof EtcdError && error.code === 'permissionDenied'
       if (!isDenied && !isTooLarge(error)) throw error
     }
@@ -150,7 +166,7 @@ export class ClusterKeyLookup {
     return undefined
   }
 
-  /** Undefined: too many bytes. */
+  /** Requests each key individually. Returns undefined if the response is too large. */
   async #readIndividually(
     keys: readonly Buffer[],
     keys_only: boolean,
@@ -167,14 +183,20 @@ export class ClusterKeyLookup {
   }
 }
 
-/** By the status that says so: an answer was refused at its first bytes. */
+/**
+ * Returns whether `error` has gRPC status RESOURCE_EXHAUSTED, with which an oversized response is
+ * rejected as soon as its length is known.
+ */
 const isTooLarge = (error: unknown): boolean =>
   error instanceof Error && (error as { code?: unknown }).code === 8
 
 const areAscending = (keys: readonly Buffer[]): boolean =>
   keys.every((key, at) => at === 0 || key.compare(keys[at - 1] ?? key) > 0)
 
-/** What pairs in a row have of these keys, as far as they reach. Both are in order. */
+/**
+ * Returns the entry of `kvs` for each of `keys` (undefined if it is missing), up to the last key
+ * that `kvs` reaches. Both lists must be sorted.
+ */
 function matchKeys(keys: readonly Buffer[], kvs: readonly KeyValueView[]): LookupResults {
   const results: (KeyValueView | undefined)[] = []
   for (const kv of kvs) {
@@ -187,7 +209,7 @@ function matchKeys(keys: readonly Buffer[], kvs: readonly KeyValueView[]): Looku
   return results
 }
 
-/** Keys of the next portion, by the bytes of this one. */
+/** Returns the number of keys for the next batch, based on the value sizes in this one. */
 function nextBatchSize(results: LookupResults): number {
   const bytes = results.reduce((sum, kv) => sum + (kv?.valueSize ?? 0), 1)
   const fittingCount = Math.floor((batchBytes * results.length) / bytes)

@@ -1,5 +1,6 @@
-// pairs.ts: the pairs of undecoded answers, and pairs that no store has given. There may be
-// millions of either, so they are read and written here byte by byte.
+// This module reads key-values from encoded RangeResponse messages, and encodes key-values that do
+// not come from a store. There may be millions of either, so it works directly on the protobuf
+// bytes.
 
 import { fieldSize, writeField } from '../../protocol/etcd/field-writer.js'
 import { KeyValueView } from '../../protocol/etcd/key-value-view.js'
@@ -7,13 +8,22 @@ import { varintSize64, writeVarint64 } from '../../protocol/etcd/varint.js'
 import { type FieldSpan, keyValueTag, locateField, rangeTag } from '../../protocol/etcd/wire.js'
 import type { FirstKeys, ReadOptions } from './source.js'
 
-/** Pairs that are handed on together: few enough for the cache, many enough to cost nothing. */
+/**
+ * The maximum number of key-values in a batch: few enough to fit the CPU cache, and enough to make
+ * the overhead per batch negligible.
+ */
 export const batchMax = 1024
 
-/** Whoever makes something of a batch holds that as well. */
+/**
+ * A batch is also limited in size, because its consumer holds whatever it derives from the batch as
+ * well.
+ */
 const batchBytesMax = 1024 * 1024
 
-/** The wanted pairs of an undecoded RangeResponse. @throws RangeError if it is damaged */
+/**
+ * Yields, in batches, the key-values of an encoded RangeResponse that pass `isWanted`. Throws
+ * RangeError if the message is malformed.
+ */
 export function* decodeKeyValues(
   message: Buffer,
   isWanted?: (kv: KeyValueView) => boolean,
@@ -39,7 +49,10 @@ export function* decodeKeyValues(
   if (batch.length > 0) yield batch
 }
 
-/** The same with one object, which becomes the next pair when that is asked for. */
+/**
+ * Like `decodeKeyValues`, but reuses one object: each key-value is valid only until the next one is
+ * requested.
+ */
 export function* decodeTransientKeyValues(
   message: Buffer,
   isWanted?: (kv: KeyValueView) => boolean,
@@ -55,7 +68,7 @@ export function* decodeTransientKeyValues(
   }
 }
 
-/** For sources that have an object for each pair anyway. */
+/** Applies the `isWanted` filter, for sources that create an object for each key-value anyway. */
 export async function* filterBatches(
   batches: AsyncIterable<readonly KeyValueView[]>,
   { isWanted }: ReadOptions = {},
@@ -71,8 +84,9 @@ const field: FieldSpan = { tag: 0, from: 0, to: 0 }
 const innerField: FieldSpan = { tag: 0, from: 0, to: 0 }
 
 /**
- * What a range begins with. Such answers are small and many, so that no object is made for a pair
- * or for an answer. Throws RangeError for a damaged RangeResponse.
+ * Returns the keys and the `more` flag of an encoded RangeResponse. Such responses are small and
+ * numerous, so neither they nor their key-values are decoded into objects. Throws RangeError if the
+ * message is malformed.
  */
 export function decodeFirstKeys(message: Buffer): FirstKeys {
   const keys: Buffer[] = []
@@ -97,7 +111,10 @@ interface KeyValueInit {
   lease?: bigint
 }
 
-/** A pair of a file or under another key. Its revisions are 0. */
+/**
+ * Creates a key-value that does not come from a store, for an export or a renamed key. Its
+ * revisions are 0.
+ */
 export function createKeyValue({ key, value, lease = 0n }: KeyValueInit): KeyValueView {
   const leaseSize = lease === 0n ? 0 : 1 + varintSize64(lease)
   const bytes = Buffer.allocUnsafe(fieldSize(key.length) + fieldSize(value.length) + leaseSize)

@@ -1,13 +1,15 @@
-// lease-ttls.ts: for how long leases were granted. A cluster tells of one in each call, and
-// services that register themselves have one for each key: so many calls are under way at once.
+// This module fetches the granted TTLs of many leases. etcd returns one TTL per call, and services
+// that register themselves often have a lease for each key, so the calls are made concurrently.
 import type { Source } from './source.js'
 
 const inFlightMax = 32
 
-/** Seconds by lease; undefined: it is gone. */
+/** The granted TTL in seconds for each lease ID, or undefined if the lease no longer exists. */
 export type LeaseTtls = Map<bigint, number | undefined>
 
-/** Adds those leases that are not known yet. */
+/**
+ * Fetches the TTLs of those `leases` that are not in `cache` yet, adds them to it, and returns it.
+ */
 export async function fetchTtls(
   cache: LeaseTtls,
   leases: Iterable<bigint>,

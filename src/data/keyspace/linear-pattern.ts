@@ -1,17 +1,16 @@
-// linear-pattern.ts: tests texts against a regular expression in a time that grows with the text
-// alone. The engine itself tries one way to match after the other, of which there may be more than
-// anybody can wait for: `([0-9]+)+x` on forty digits, `a.*b` on a long value. Here all ways are
+// This module tests text against a regular expression in time linear in the length of the text. The
+// JavaScript engine backtracks, which can take practically forever: `([0-9]+)+x` on forty digits,
+// or `a.*b` on a long value. Here the expression is compiled to an NFA, and all its paths are
 // followed at once:
 //
 //     a.*b      0 ─a─► 1 ─b─► 2           on "xaab":  {0} {0} {0,1} {0,1} {0,1,2}: found
 //                     ↺ any
 //
-// A set of places is a state; where each character leads from it is found once and remembered.
-// What one character matches is asked of the engine itself, so that sets, classes and the case of
-// letters are those that everybody knows. Expressions that look around (`(?=…)`) or back (`\1`)
-// cannot be followed like this.
+// A set of NFA nodes is a DFA state; its transitions are computed on first use and cached. Single
+// characters are still matched by the JavaScript engine, so character sets, classes and case
+// folding behave as usual. Lookaround (`(?=…)`) and backreferences (`\1`) are not supported.
 
-/** One character that an expression matches at one place: `a`, `\d`, `[^/]`, `.`. */
+/** Tests one character against an atom of the expression, such as `a`, `\d`, `[^/]` or `.`. */
 type CharMatcher = (character: string) => boolean
 
 type AstNode =
@@ -21,14 +20,14 @@ type AstNode =
   | { kind: 'choice'; parts: readonly AstNode[] }
   | { kind: 'repeat'; part: AstNode; min: number; max: number }
 
-/** Between two characters: `^`, `$`, `\b`, `\B`. */
+/** A zero-width assertion: `^`, `$`, `\b` or `\B`. */
 type Assertion = '^' | '$' | 'b' | 'B'
 
-/** What stands beside an edge. */
+/** The kinds of character that can be next to an assertion. */
 const charKind = { nothing: 0, newline: 1, word: 2, other: 3 } as const
 type CharKind = (typeof charKind)[keyof typeof charKind]
 
-/** Where the following of an expression is. */
+/** A node of the NFA. */
 type NfaNode =
   | { readonly kind: 'single'; readonly single: CharMatcher; readonly next: NfaNode }
   | { readonly kind: 'edge'; readonly edge: Assertion; readonly next: NfaNode }
@@ -38,21 +37,30 @@ type NfaNode =
 interface DfaState {
   readonly nodes: readonly NfaNode[]
   readonly before: CharKind
-  /** Where a character leads, by its code; 'found': no other one matters. */
+  /**
+   * The transitions by character code. 'found' means that the expression has matched, whatever
+   * follows.
+   */
   readonly next: Map<number, DfaState | 'found'>
-  /** The same for the first 128, which are most. */
+  /** The transitions for ASCII characters, which are the most common, in an array for speed. */
   readonly asciiNext: (DfaState | 'found' | undefined)[]
-  /** Whether the text may end here. */
+  /** Whether the expression matches if the text ends in this state; undefined until computed. */
   matchesAtEnd: boolean | undefined
 }
 
-/** Of an expression with its repetitions written out, as of `(a{1,99}){1,99}`. */
+/**
+ * The maximum number of NFA nodes. Counted repetitions are expanded, so `(a{1,99}){1,99}` needs
+ * many.
+ */
 const nfaNodesMax = 10_000
 
-/** States that are remembered; then it begins anew. */
+/** The maximum number of cached DFA states. The cache is cleared when it is full. */
 const statesMax = 2000
 
-/** Undefined: it looks around or back, or is too large. The expression itself is a right one. */
+/**
+ * Compiles a valid `expression` to a linear-time matcher. Returns undefined if it uses lookaround
+ * or backreferences, or is too large.
+ */
 export function compileLinearPattern(
   expression: RegExp,
 ): { test(text: string): boolean } | undefined {
@@ -175,12 +183,12 @@ class RegexParser {
   }
 }
 
-/** Longer than any escape and any number of repetitions that could be followed. */
+/** The parser's lookahead, longer than any supported escape sequence or repetition count. */
 const lookaheadMax = 64
 
 const escapePattern = /^\\(?:u[\da-f]{4}|x[\da-f]{2}|c[a-z]|.)/is
 
-/** One character may be written as two halves. */
+/** In Unicode mode, one character may be written as an escaped surrogate pair. */
 const unicodeEscapePattern =
   /^\\(?:u\{[^}]*\}|ud[89ab]\w{2}\\ud[c-f]\w{2}|u\w{4}|x\w{2}|c[a-z]|p\{[^}]*\}|.)/isu
 
@@ -189,7 +197,10 @@ class LazyDfa {
   readonly #isMultiline: boolean
   readonly #isUnicode: boolean
   readonly #isWord: CharMatcher
-  /** Without edges it does not matter what stands beside them. */
+  /**
+   * The assertions that the expression uses. Without any, the kind of the adjacent characters does
+   * not matter.
+   */
   readonly #assertions = new Set<Assertion>()
   #nodeCount = 0
   #states = new Map<string, DfaState>()
@@ -220,7 +231,7 @@ class LazyDfa {
     return state.matchesAtEnd
   }
 
-  /** The place where a node begins, when it is followed by another one. */
+  /** Compiles `node` to NFA nodes that continue at `next`, and returns the entry node. */
   #compile(node: AstNode, next: NfaNode): NfaNode {
     if (++this.#nodeCount > nfaNodesMax) throw new UnsupportedPatternError()
     if (node.kind === 'single') return { kind: 'single', single: node.single, next }
@@ -269,7 +280,11 @@ class LazyDfa {
     return usesWordBoundary && this.#isWord(character) ? charKind.word : charKind.other
   }
 
-  /** What can match the next character; undefined: all is matched. The text may begin anywhere. */
+  /**
+   * Returns the character nodes that are reachable without consuming input, or undefined if the end
+   * of the expression is reachable. The start node is always included, because a match may start
+   * anywhere.
+   */
   #epsilonClosure({ nodes, before }: DfaState, after: CharKind) {
     const seen = new Set<NfaNode>()
     const charNodes: Extract<NfaNode, { kind: 'single' }>[] = []

@@ -1,12 +1,13 @@
-// names.ts: which names there are on a level, and on the levels below it down to a depth, without a
-// look at most of the keys below them. After a name with many keys the reading goes on behind them:
+// This module lists the entries of a key directory, and of its subdirectories down to a given
+// depth, without reading most of the keys below them. When a subdirectory has many keys, the read
+// skips past them:
 //
-//     /pods/a/1   /pods/a/2   /pods/a/3  …           /pods/b/1  …
-//     read ──────────────────► `a/` is known: on to  /pods/b ──►
+//     /pods/a/1   /pods/a/2   /pods/a/3  …               /pods/b/1  …
+//     read ──────────────────► `a/` is known: skip to    /pods/b ──►
 //
-// A source that is far away is asked for the first keys of many places behind them at once
-// (name-search.ts). Where names have few keys each, the pages that were read have most of them
-// anyway, and reading on takes fewer calls.
+// A remote source is queried for the first keys of many ranges at once, which `ListingPlanner`
+// chooses. If the subdirectories have few keys each, a page contains most of them anyway, and
+// sequential reading takes fewer calls.
 import { type KeyRange, prefixRange } from '../../connection/key-range.js'
 import { childPrefix, type KeyDirectory, segmentEnd, startsWith } from './key-directory.js'
 import {
@@ -16,22 +17,32 @@ import {
 } from './listing-planner.js'
 import type { FirstKeys, Source } from './source.js'
 
+/** An entry of a directory listing: a key or a subdirectory. */
 export interface DirectoryEntry {
-  /** From the level on; it ends with the separator when there is more below. */
+  /**
+   * The path relative to the listed directory. It ends with the separator if the entry is a
+   * subdirectory.
+   */
   readonly path: Buffer
-  /** Where in the path the name itself begins. */
+  /** The offset in `path` at which the entry's own name starts. */
   readonly start: number
-  /** 1 for the names of the level itself. */
+  /** The depth, which is 1 for direct entries of the listed directory. */
   readonly depth: number
+  /** Whether the entry is a subdirectory, that is, has keys below it. */
   readonly hasMore: boolean
-  /** The key of this name, or all keys below it. */
+  /** The entry's key, or all keys below it if it is a subdirectory. */
   readonly range: KeyRange
 }
 
-/** Of a first page. A name with more keys than that is cheaper to jump over than to read. */
+/**
+ * The number of keys in the first page. A subdirectory with more keys than this is cheaper to skip
+ * than to read.
+ */
 const firstPageSize = 64
 
-/** With `from`, only the names of keys from there on. */
+/**
+ * Yields the entries of `directory` in key order. If `from` is set, the listing starts at that key.
+ */
 export async function* listDirectory(
   source: Pick<Source, 'pairs' | 'firstKeys'>,
   directory: KeyDirectory,
@@ -73,12 +84,12 @@ const subdirectoryFinder =
       : { path: key.subarray(0, end), nameEnd: end - separator.length }
   }
 
-/** Makes names of keys that come in order, each name once. */
+/** Turns sorted keys into directory entries, producing each entry once. */
 class EntryBuilder {
   readonly #baseLength: number
   readonly #separator: Buffer
   readonly #depthMax: number
-  /** What the last key lies below, outermost first. */
+  /** The prefixes of the subdirectories that contain the last key, outermost first. */
   #ancestors: Buffer[] = []
 
   constructor(baseLength: number, separator: Buffer, depthMax: number) {
@@ -87,14 +98,16 @@ class EntryBuilder {
     this.#depthMax = depthMax
   }
 
-  /** All in one batch, if there are any. */
+  /** Yields the entries that `keys` add, as one batch, or nothing if there are none. */
   *newEntries(keys: readonly Buffer[]): Generator<readonly DirectoryEntry[], void, undefined> {
     const entries: DirectoryEntry[] = []
     for (const key of keys) if (!this.#isListed(key)) entries.push(...this.#entriesFor(key))
     if (entries.length > 0) yield entries
   }
 
-  /** Whether a key lies below a name of the greatest depth that was told already. */
+  /**
+   * Returns whether `key` is in a subdirectory of the maximum depth that has already been listed.
+   */
   #isListed(key: Buffer): boolean {
     const deepest = this.#ancestors[this.#depthMax - 1]
     return deepest !== undefined && startsWith(key, deepest)

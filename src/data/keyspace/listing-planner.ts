@@ -1,50 +1,65 @@
-// name-search.ts: which ranges to ask for so that few questions find the names of a level that have
-// many keys below them. It plans, and leaves the asking to others:
+// `ListingPlanner` chooses the key ranges to query so that a directory whose subdirectories hold
+// many keys can be listed with few requests. It only plans; the caller sends the queries.
 //
-//     known       name00/          all that is behind it is a gap
-//     to ask      ─────── name01/│─────── name02/│── … ──│─────── name99/│───────
-//     answered    name01/         name02/                 nothing         nothing
+//     known       name00/          everything after it is a gap
+//     query       ─────── name01/│─────── name02/│── … ──│─────── name99/│───────
+//     result      name01/         name02/                 nothing         nothing
 //
-// The gap is cut where names are likely to end (cutsBehind). A part whose first key belongs to
-// the name at its end has told all; what is left of the others is cut again. So the questions are
-// in proportion to the names, and a server that counts all keys of a range for each answer, as etcd
-// does, counts each key a few times and not once for each name.
+// A gap is split where subdirectories are likely to end (`guessSplitKeys`). If the first key of a
+// part belongs to the subdirectory at the end of that part, the part is fully known; what remains
+// of the other parts is split again. The number of queries is therefore proportional to the number
+// of entries. A server that counts all keys of a range for each response, as etcd does, counts each
+// key a few times instead of once per entry.
 import { type KeyRange, openEnd, prefixEnd } from '../../connection/key-range.js'
 import { startsWith } from './key-directory.js'
 import type { FirstKeys } from './source.js'
 
-/** Keys of which nothing is known. */
+/** A key range about which nothing is known yet. */
 interface Gap {
   readonly range: KeyRange
-  /** Names have few keys there: it takes less time to read on than to ask for their first ones. */
+  /**
+   * Whether the subdirectories here have few keys each, so that reading all keys is faster than
+   * querying the first key of each.
+   */
   readonly isDense: boolean
 }
 
 export type ListingQuery =
-  /** To be read until a name has many keys: see isAboutOne(). */
+  /**
+   * Read this range until a subdirectory with many keys is reached (see `isMostlyOneSubdirectory`).
+   */
   | { readonly read: KeyRange }
-  /** What does each of them begin with? */
+  /** Fetch the first `keysMax` keys of each range. */
   | { readonly ranges: readonly KeyRange[]; readonly keysMax: number }
 
-/** The name that a key lies below at the greatest depth; undefined: none. */
+/**
+ * Returns the subdirectory at the maximum listing depth that contains `key`, or undefined if there
+ * is none.
+ */
 export type FindSubdirectory = (key: Buffer) => Subdirectory | undefined
 
-/** Ranges in a question, and gaps in all: the operations that etcd takes in a transaction. */
+/**
+ * The maximum number of gaps, and so of ranges in a query. It is etcd's limit on the operations in
+ * a transaction.
+ */
 const gapsMax = 128
 
-/** Of the ranges in a question, and of the keys that were found between them and wait. */
+/**
+ * The maximum size of the ranges in one query, plus the keys found between them that are not yet
+ * returned.
+ */
 const bytesMax = 1024 * 1024
 
-/** Longer names are not worth 127 copies. */
+/** A longer path is not split, because that would make up to 127 copies of it. */
 const splitPathBytesMax = 1024
 
 /**
- * Keys asked for of each range. Where the first questions do not find all, there may be a great
- * many names of few keys; then it takes some more to see that.
+ * The initial and the maximum number of keys to fetch per range. If the first queries do not find
+ * everything, there may be very many small subdirectories, and it takes more keys to detect that.
  */
 const [keysPerRangeInitial, keysPerRangeMax] = [4, 32]
 
-/** Found keys, and the gap behind them. Only the last one has none. */
+/** Keys that were found, followed by a gap. Only the last section has no gap. */
 interface Section {
   foundKeys: readonly Buffer[]
   readonly gap?: Gap
@@ -54,10 +69,10 @@ export class ListingPlanner {
   readonly #findSubdirectory: FindSubdirectory
   readonly #canSplit: boolean
   #keysMax = keysPerRangeInitial
-  /** In key order. */
+  /** The sections in key order. */
   #sections: readonly Section[]
 
-  /** Where gaps are not cut, all of them are to be read. */
+  /** If `canSplit` is false, gaps are never split and all of them are read sequentially. */
   constructor(
     range: KeyRange,
     { findSubdirectory, canSplit }: { findSubdirectory: FindSubdirectory; canSplit: boolean },
@@ -67,7 +82,7 @@ export class ListingPlanner {
     this.#sections = [{ foundKeys: [], gap: { range, isDense: true } }, { foundKeys: [] }]
   }
 
-  /** Undefined: all is found. */
+  /** Returns the next query, or undefined if the listing is complete. */
   next(): ListingQuery | undefined {
     const ranges: KeyRange[] = []
     let bytes = 0
@@ -86,8 +101,8 @@ export class ListingPlanner {
   }
 
   /**
-   * Takes what each range of the question begins with; of one that was read, the last keys. Gives
-   * the keys that have no gap in front of them any more.
+   * Takes the results of the last query: the first keys of each range, or the last batch of keys of
+   * a sequential read. Returns the keys that are no longer preceded by a gap.
    */
   addResults(results: readonly FirstKeys[]): readonly Buffer[] {
     const others = this.#sections.slice(results.length)
@@ -115,7 +130,7 @@ export class ListingPlanner {
     return readyKeys
   }
 
-  /** What is left of a gap behind its first keys. */
+  /** Returns the gaps that remain of a gap after its first `keys` were found. */
   #remainingGaps({ range }: Gap, keys: readonly Buffer[], splitsMax: number): Gap[] {
     const last = keys.at(-1)
     if (last === undefined) return []
@@ -138,7 +153,7 @@ export class ListingPlanner {
   }
 }
 
-/** Whether half of the keys or more lie below the name of the last one. */
+/** Returns whether at least half of `keys` are in the same subdirectory as the last one. */
 export function isMostlyOneSubdirectory(
   keys: readonly Buffer[],
   findSubdirectory: FindSubdirectory,
@@ -156,30 +171,30 @@ const characterClasses: readonly (readonly [first: number, last: number])[] = [
   [0x61, 0x7a],
 ]
 
-// Where names may end that lie behind a known one, so that a source can be asked for many of them
-// at once:
+// The rest of this file guesses where the subdirectories after a known one may end, so that a
+// source can be queried for many of them at once:
 //
 //     name07/    name08/ name09/ name10/ … name99/    o… p… q… … z…
 //     pods/                                           q… r… s… … z…
 //
-// Names that end with a number are counted on. Others go on with another letter at the first place
-// where they can differ. A wrong guess costs an empty answer, and never a name: it only says where
-// one range ends and the next one begins.
+// A name that ends in a number is incremented. Other names get a later letter at the first position
+// where they can differ. A wrong guess costs an empty result but never loses an entry, because it
+// only decides where one range ends and the next starts.
 
 interface Subdirectory {
-  /** With its separator. */
+  /** The path of the subdirectory, including its trailing separator. */
   readonly path: Buffer
-  /** Where its separator begins. */
+  /** The offset of the trailing separator in `path`. */
   readonly nameEnd: number
 }
 
 interface SplitOptions {
-  /** Whether a key lies before the end of what is asked about. */
+  /** Returns whether `key` lies before the end of the range that is being split. */
   isInside(key: Buffer): boolean
   max: number
 }
 
-/** Keys behind all those of the name, in order. */
+/** Returns ascending split keys that all sort after the keys of `subdirectory`. */
 function guessSplitKeys(subdirectory: Subdirectory, { isInside, max }: SplitOptions): Buffer[] {
   const { path, nameEnd } = subdirectory
   let digitsFrom = nameEnd
@@ -196,9 +211,9 @@ const isDigit = (byte: number | undefined): boolean =>
   byte !== undefined && byte >= zero && byte <= nine
 
 /**
- * Each cut lies behind all keys of the number. So a first key that has the number says that there
- * is nothing else before the cut. All numbers of that length, if they are few; else some of each
- * size:
+ * Returns split keys made by incrementing the number at the end of the name. Each lies after all
+ * keys of its number, so if the first key of a range has that number, the range holds no other
+ * entry. If there are few numbers of that length, all are used; otherwise a few of each magnitude:
  *
  *     00017/      00018/ 00019/   00020/ 00030/ … 00090/   00100/ … 00900/   01000/ … 90000/
  */
@@ -219,7 +234,10 @@ function numericSplitKeys({ path, nameEnd }: Subdirectory, from: number, max: nu
   return splitKeys
 }
 
-/** Behind `pods/` at 0: `q`, `r`, `s`, …, `z`. */
+/**
+ * Returns split keys made by incrementing the letter or digit at offset `at`. For `pods/` and
+ * offset 0 they are `q`, `r`, `s`, …, `z`.
+ */
 function letterSplitKeys(path: Buffer, at: number): Buffer[] {
   const byte = path[at] ?? 0
   const [, last] = characterClasses.find(([first, last]) => byte >= first && byte <= last) ?? [

@@ -1,5 +1,6 @@
-// copied-source.ts: a member with its old revisions, which only its database tells: a copy of that,
-// in a temporary folder that goes away with the source.
+// This module downloads a snapshot of one running member and opens it as a `Source`. Only the
+// database file shows the old revisions that a member still stores. The copy is kept in a temporary
+// directory, which is removed when the source is closed.
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import type { Connection } from '../../connection/connection.js'
@@ -9,15 +10,18 @@ import { openSnapshotSource } from './snapshot-source.js'
 import type { Source } from './source.js'
 
 interface MemberCopyDeps {
-  /** To that member alone. */
+  /** A connection to that member only. */
   readonly connection: Pick<Connection, 'snapshot'>
   readonly files: Files
   readonly random: { bytes(count: number): Buffer }
-  /** Ends the copying. */
+  /** Aborts the download. */
   readonly signal: AbortSignal
 }
 
-/** Whoever asks for it closes it. Throws SnapshotError, and what the member answers. */
+/**
+ * Downloads and opens the copy. The caller must close the source. Throws SnapshotError, or the
+ * error that the member returns.
+ */
 export async function openMemberCopy({
   connection,
   files,

@@ -1,6 +1,7 @@
-// older-changes.ts: what the backup of a running cluster knows of some keys: changes that the
-// cluster has compacted, and the times of all. A backup of weeks would take minutes to read, so
-// only its newest part is asked; all of it is a source of its own.
+// This module supplements the history of a running cluster from its continuous backup, which has
+// the changes that the cluster has compacted and the time of every change. Reading weeks of backup
+// would take minutes, so only the newest part is used. To read all of it, the user opens the backup
+// as a source of its own.
 
 import type { Connection } from '../../connection/connection.js'
 import type { KeyRange } from '../../connection/key-range.js'
@@ -21,14 +22,15 @@ import { formatLocalTime } from './time-spec.js'
 
 export interface OlderChanges {
   readonly changes: AsyncIterable<readonly Change[]>
-  /** The last revision that they reach to. */
+  /** The last revision that `changes` covers. */
   readonly last: number
 }
 
+/** The continuous backup that is configured for a cluster. */
 export interface ClusterBackup {
-  /** Its folder. */
+  /** The directory of the backup. */
   readonly path: string
-  /** Tells a person why something is missing. */
+  /** Warns the user that some history is missing, and why. */
   warn(text: string): void
 }
 
@@ -37,10 +39,13 @@ interface OlderChangesDeps extends ClusterBackup, StoreDeps {
   readonly clock: Clock
 }
 
-/** What is read in about a second. */
+/** About as much as can be read in one second. */
 const readBytesMax = 512 * 1024 * 1024
 
-/** Undefined: the backup is not there, or is of another history. `revision` is the last wanted. */
+/**
+ * Returns the backup's changes to `range` up to `revision`, or undefined if the backup is
+ * unavailable or belongs to another history.
+ */
 export async function readOlderChanges(
   deps: OlderChangesDeps,
   range: KeyRange,
@@ -48,7 +53,8 @@ export async function readOlderChanges(
 ): Promise<OlderChanges | undefined> {
   const { path, connection, clock, warn } = deps
   const consequence = 'times and compacted changes are missing'
-  // Damage, a newer format, a bucket that does not answer: the cluster still tells what it has.
+  // If the backup is damaged, has a newer format or is unreachable, the cluster's own history is
+  // still available.
   const backup = await openBackup(path, deps).catch((error) => {
     warn(`${error.message}: ${consequence}`)
     return undefined

@@ -1,4 +1,5 @@
-// open-export.ts: tells an export from a backup by how it begins, and opens it.
+// This module recognizes an export by its first bytes (or, for a directory, by its files), and
+// opens it as a `Source`.
 import path from 'node:path'
 import type { Files } from '../../platform/files.js'
 import { openExportFile, readJsonRows } from './export-file.js'
@@ -9,23 +10,30 @@ import { type TextInput, textFromBuffer } from './text-lines.js'
 
 interface OpenExportOptions {
   files: Files
-  /** People take files out of a folder on purpose; what is to be the truth must have them all. */
+  /**
+   * Whether an export directory may lack some of its files. Users remove files on purpose, but an
+   * export that defines the complete target state must have them all.
+   */
   mayLackFiles: boolean
-  /** What else a file may be that is read line by line. */
+  /** Opens other line-based formats. It is tried if the file is not an export. */
   others?: FallbackOpener | undefined
 }
 
-/** Undefined: it is no such thing. */
+/** Opens `text` as a source, or returns undefined if the format is not recognized. */
 type FallbackOpener = (text: ClosableText) => Promise<ExportSource | undefined>
 
-/** Undefined: it is something else, or not there. @throws SourceError for a broken export */
+/**
+ * Opens an export file or directory. Returns undefined if `file` is something else or does not
+ * exist. Throws SourceError for a damaged export.
+ */
 export async function openExport(
   file: string,
   { files, mayLackFiles, others }: OpenExportOptions,
 ): Promise<ExportSource | undefined> {
   const stats = await files.stat(file)
   if (stats?.isDirectory) {
-    // An export may well have a key that is called like the folder of a member.
+    // A `member` entry alone does not prove a data directory, because an export may have a key of
+    // that name.
     const hasEntry = (name: string): Promise<boolean> => files.exists(path.join(file, name))
     if (!(await hasEntry(metadataFileName)) && (await hasEntry('member'))) return undefined
     const { openExportFolder } = await import('./export-folder.js')
@@ -33,7 +41,7 @@ export async function openExport(
   }
   if (stats === undefined) return undefined
   if (!stats.isFile) {
-    // As from `<(tsctl export app)`: it can be read once only.
+    // A pipe, as from `<(tsctl export app)`, can be read only once.
     const pipedSource = await openExportFromBuffer(file, await files.readFile(file))
     if (pipedSource !== undefined) return pipedSource
     throw new SourceError(`the data from ${file} is no export`)
@@ -50,7 +58,7 @@ export async function openExport(
   }
 }
 
-/** The same for the data from a pipe. */
+/** Like `openExport`, for data that is already in memory, such as the contents of a pipe. */
 export const openExportFromBuffer = (
   name: string,
   content: Buffer,
@@ -78,12 +86,12 @@ async function detectAndOpen(
   return openExportFile(text, readYamlRows)
 }
 
-/** Blank lines and comments may come first. */
+/** How much is read to detect the format. Blank lines and comments may precede the header. */
 const detectionBytes = 4096
 
 const gzipMagic = Buffer.of(0x1f, 0x8b)
 
-/** By the first two bytes. Shells of Windows write what a command prints as UTF-16. */
+/** The UTF-16 encodings by byte order mark. Windows shells write redirected output as UTF-16. */
 const utf16Encodings: Readonly<Record<string, string>> = { fffe: 'utf-16le', feff: 'utf-16be' }
 
 async function convertToUtf8(text: ClosableText, encoding: string): Promise<ClosableText> {

@@ -1,4 +1,5 @@
-// open.ts: the source that a word names. Only the code of that kind of source is loaded.
+// This module opens the `Source` that a `SourceSpec` (the argument of --from or --to) names. The
+// code for each kind of source is loaded lazily.
 
 import type { CallOptions } from '../../connection/calls.js'
 import type { Connection } from '../../connection/connection.js'
@@ -12,19 +13,22 @@ import { type Source, SourceError } from './source.js'
 import { type OtherCluster, otherClusterOf, type SourceSpec } from './source-spec.js'
 
 export interface OpenSourceDeps extends StoreDeps {
-  /** To the cluster that the flags name, or to another one. */
+  /** Connects to `cluster`, or by default to the cluster that the global flags select. */
   connect(cluster?: OtherCluster): Promise<Connection>
-  /** Of the cluster that the flags name. */
+  /** Returns the endpoints of the cluster that the global flags select. */
   endpoints(): Promise<readonly string[]>
-  /** The context that they come from. */
+  /** The name of the context that those endpoints come from. */
   context?: string | undefined
-  /** That of the cluster, if it has one. */
+  /** The continuous backup of that cluster, if it has one. */
   backup?: ClusterBackup | undefined
   call: CallOptions
   clock: Clock
 }
 
-/** Throws SourceError for what is not there. A cluster is not asked before its first reading. */
+/**
+ * Opens the source that `spec` names. Throws SourceError if it does not exist. A cluster gets no
+ * request until the first read.
+ */
 export async function openSource(spec: SourceSpec, deps: OpenSourceDeps): Promise<Source> {
   if (spec.kind === 'path') return openPathSource(deps, spec)
   if (spec.time !== undefined) throw new SourceError(clusterTimeMessage(spec))
@@ -70,7 +74,10 @@ async function openPathSource(deps: StoreDeps & Pick<OpenSourceDeps, 'clock'>, s
   throw new SourceError(problem)
 }
 
-/** A file that is called like this, `@` included, is meant first. */
+/**
+ * Returns a spec for the file whose literal name includes the `@` suffix, if it exists. Such a file
+ * takes precedence.
+ */
 async function literalPathSpec(spec: PathSpec, files: Files): Promise<PathSpec | undefined> {
   const moment = spec.time ?? spec.revision
   const path = `${spec.path}@${moment}`
@@ -91,7 +98,7 @@ async function openFileSource(
   throw new SourceError(`${problem} (${await exportSource.revision()}): leave out @${revision}`)
 }
 
-/** A cluster knows revisions only. */
+/** Returns the error message for a time on a cluster, which can only be read by revision. */
 function clusterTimeMessage(spec: SourceSpec): string {
   const cluster = otherClusterOf(spec)
   const name = cluster === undefined ? 'this cluster' : clusterName(cluster)

@@ -1,10 +1,10 @@
-// hot-key.ts: the past of a key, or of a level, with a great many changes. etcd tells a watch that
-// is behind a thousand revisions, and reads its whole store again before the next thousand. But it
-// reads once for all watches that are behind. So where the second thousand takes long, many watches
-// go on, each at a place of its own:
+// This module speeds up reading the history of a key or prefix that has very many changes. etcd
+// sends an unsynced watcher 1,000 revisions at a time, and scans its whole store again before each
+// further batch. One scan serves all unsynced watchers, however. So if the second batch is slow to
+// arrive, the rest is read by many watches at once, each starting at a different revision:
 //
-//     one watch        ▒▒▒▒ ─── store ─── ▒▒▒▒ ─── store ─── ▒▒▒▒ ─── …
-//     many of them     ▒▒▒▒ ─── store ─── ▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒
+//     one watch        ▒▒▒▒ ─── scan ─── ▒▒▒▒ ─── scan ─── ▒▒▒▒ ─── …
+//     many watches     ▒▒▒▒ ─── scan ─── ▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒
 
 import type { PastSpan } from '../../connection/past-events.js'
 import type { Clock } from '../../platform/clock.js'
@@ -12,26 +12,30 @@ import type { Change } from '../../protocol/etcd/key-value-view.js'
 
 type ChangeStream = AsyncGenerator<readonly Change[], void, undefined>
 
-/** What happened in a span, for instance by a watch. */
+/** Reads the changes in a span of revisions, for example with a watch. */
 export type ReadChanges = (span: PastSpan) => ChangeStream
 
-/** What etcd tells a watch that is behind in one go. */
+/** The number of revisions that etcd sends an unsynced watcher in one batch. */
 const batchRevisions = 1000
 
-/** A server that does not read its store again goes on sooner. */
+/** A pause longer than this between batches means that the server is scanning its store again. */
 const pauseMs = 40
 
 const watchesMax = 64
 
-/** Each watch adds this part to the time that one alone takes the server. */
+/** Each additional watch adds this fraction to the server's time for a single watch. */
 const watchCost = 0.07
 
-/** Far less than a command waits for an answer. */
+/** The maximum time for one round of batches, far below the timeout of a command. */
 const roundMsMax = 2000
 
-/** Of values in the turns that wait for their reader, here and in the server. */
+/** The maximum size of the values in batches that are not yet consumed, here and in the server. */
 const bufferedBytesMax = 32 * 1024 * 1024
 
+/**
+ * Yields the changes in `span`. It starts with one watch, and switches to parallel watches if the
+ * server pauses between batches.
+ */
 export async function* readChangesAdaptively(
   readChanges: ReadChanges,
   span: PastSpan,
@@ -72,7 +76,10 @@ export async function* readChangesAdaptively(
   yield* watches < 2 ? readChanges(rest) : readInParallel(readChanges, rest, { revisions, watches })
 }
 
-/** Reads parts of so many revisions, so many of them at a time. */
+/**
+ * Splits the span into sub-spans of `revisions` revisions, reads up to `watches` of them
+ * concurrently, and yields the changes in order.
+ */
 async function* readInParallel(
   readChanges: ReadChanges,
   { from, to, ...span }: PastSpan,
@@ -95,7 +102,7 @@ async function* readInParallel(
   }
 }
 
-/** A part that is asked for before its turn. */
+/** A sub-span whose watch is started before its changes are needed. */
 class PrefetchedSpan {
   readonly #rest: ChangeStream
   readonly #first: ReturnType<ChangeStream['next']>
@@ -103,7 +110,7 @@ class PrefetchedSpan {
   constructor(rest: ChangeStream) {
     this.#rest = rest
     this.#first = rest.next()
-    this.#first.catch(() => {}) // Seen when its turn comes.
+    this.#first.catch(() => {}) // The rejection is handled when `changes` awaits it.
   }
 
   async *changes(): ChangeStream {

@@ -1,16 +1,23 @@
-// pattern.ts: patterns as people type them. Both throw SyntaxError for a text that is no pattern.
+// This module compiles the glob patterns and regular expressions that users type. Both functions
+// throw SyntaxError for an invalid pattern.
 //
-// A search ends, whatever pattern and text are: see linear-pattern.ts. For expressions that look
-// around or back there is only the engine's own way, so their texts have a limit.
+// A search always finishes in reasonable time, because `compileLinearPattern` avoids backtracking.
+// Expressions with lookaround or backreferences need the JavaScript engine, so the length of the
+// text is limited for them.
 import { compileLinearPattern } from './linear-pattern.js'
 import { SourceError } from './source.js'
 
 export interface Pattern {
-  /** @throws SourceError for a text that is too long for the pattern */
+  /**
+   * Returns whether `text` matches. Throws SourceError if the text is too long for this pattern.
+   */
   test(text: string): boolean
 }
 
-/** `*`: any characters, `?`: one, `[a-z]` and `[!a-z]`: one of a set; `\` takes away a meaning. */
+/**
+ * Compiles a glob: `*` matches any characters, `?` one character, `[a-z]` and `[!a-z]` one
+ * character in or not in a set, and `\` escapes the next character.
+ */
 export function globPattern(glob: string): Pattern {
   const source = glob.replace(
     /\\(.)|\[([!^]?)(\]?[^\]]*)\]|([*?])|(.)/gsu,
@@ -30,29 +37,37 @@ export function globPattern(glob: string): Pattern {
   return withBoundedTime(new RegExp(`^${source}$`, 'su'))
 }
 
-/** `^` and `$` stand for the ends of lines. Flags may stand in front, as in Go: `(?i)error`. */
+/**
+ * Compiles a regular expression in which `^` and `$` match at line boundaries. It may start with
+ * flags, as in Go: `(?i)error`.
+ */
 export function regexPattern(text: string): Pattern {
   const [, flags = '', source = ''] = /^(?:\(\?([ims]+)\))?(.*)$/s.exec(text) ?? []
   const allFlags = [...new Set(`${flags}m`)].join('')
   try {
     return withBoundedTime(new RegExp(source, `${allFlags}u`))
   } catch (error) {
-    // Other languages let anything be escaped: `\-`. So does this one, but not for characters
-    // beyond 16 bits.
+    // Other languages allow any character to be escaped, as in `\-`. JavaScript allows that only
+    // outside Unicode mode, so retry without it, at the cost of support for characters beyond 16
+    // bits.
     if (!(error instanceof SyntaxError)) throw error
     return withBoundedTime(new RegExp(source, allFlags))
   }
 }
 
-/** Without repetitions the engine's own way is as short, and the fastest. */
+/**
+ * Returns a matcher whose running time is bounded. Without repetitions, the JavaScript engine is
+ * safe and is the fastest.
+ */
 function withBoundedTime(expression: RegExp): Pattern {
   if (!/[*+{]/.test(expression.source)) return expression
   return compileLinearPattern(expression) ?? withLengthLimit(expression)
 }
 
-/** Some seconds, if everything goes wrong. */
+/** This many backtracking steps take a few seconds in the worst case. */
 const stepsMax = 1e10
 
+/** Wraps a backtracking expression so that it rejects texts on which it could take too long. */
 function withLengthLimit(expression: RegExp): Pattern {
   const { source } = expression
   const repetitions = source.match(/[*+]|,\}/g)?.length ?? 0
@@ -60,7 +75,8 @@ function withLengthLimit(expression: RegExp): Pattern {
   return {
     test(text) {
       const { length } = text
-      // Each repetition may end anywhere; one within another doubles the ways with each character.
+      // Each repetition may end at any position, and nested repetitions double the number of paths
+      // with each character.
       const steps = isNested ? 2 ** length : length ** (repetitions + 1)
       if (steps <= stepsMax) return expression.test(text)
       const problem = `a search with (?…) or \\1 takes too long on a text of ${length} characters`

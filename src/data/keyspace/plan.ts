@@ -1,11 +1,11 @@
-// plan.ts: what has to be written so that a cluster becomes like another source. From differences
-// and rules to changes, each with the state that the key must still be in when it is written.
-// apply.ts carries them out.
+// This module computes a plan: the writes that make a cluster match another source. It turns
+// differences and rules into changes, each with the mod revision that its key must still have when
+// it is written. `applyChanges` executes them.
 //
-//     now      wanted     change
+//     current  desired    change
 //     -        a=1        write a, if it does not exist
-//     a=1@7    a=2        write a, if it was changed last at revision 7
-//     a=1@7    -          delete a, if it is still of revision 7; only with prune
+//     a=1@7    a=2        write a, if its mod revision is still 7
+//     a=1@7    -          delete a, if its mod revision is still 7; only with `prune`
 
 import { type KeyRange, openEnd, prefixRange } from '../../connection/key-range.js'
 import type { KeyValueView } from '../../protocol/etcd/key-value-view.js'
@@ -15,35 +15,42 @@ import { createKeyValue } from './key-values.js'
 import type { ComparableSource, ReadOptions, Source } from './source.js'
 
 export const leaseRules = ['skip', 'renew', 'drop'] as const
-/** Keys with a lease are left out, get a new lease of the same time, or are written without one. */
+/**
+ * What to do with a key that has a lease: skip it, give it a new lease with the same TTL, or write
+ * it without a lease.
+ */
 export type LeaseRule = (typeof leaseRules)[number]
 
 export interface PlanRules {
+  /** Whether keys that exist only in the target are deleted. */
   prune: boolean
-  /** Leave keys alone that exist already. */
+  /** Whether keys that already exist are left unchanged. */
   onlyNew: boolean
   leases: LeaseRule
 }
 
 export interface PlannedChange {
   readonly key: Buffer
-  /** What the key holds; undefined: it does not exist. */
+  /** The current value and lease of the key, or undefined if it does not exist. */
   readonly before: { readonly value: Buffer; readonly lease: bigint } | undefined
-  /** Revision at which the key was changed last; 0: it must not exist. */
+  /** The mod revision that the key must still have; 0 means that it must not exist. */
   readonly expected: number
+  /** The value to write, or undefined to delete the key. */
   readonly value: Buffer | undefined
-  /** That of the source; 0n: none is to be given. */
+  /** The key's lease in the source, or 0n if it is to be written without one. */
   readonly lease: bigint
 }
 
 /**
- * Why a difference is left as it is: its key has a lease, is not wanted, exists already, or was
- * changed after what is to be taken back.
+ * Why a difference is not turned into a change: the key has a lease ('leased'), exists only in the
+ * target ('extra'), already exists ('there'), or was modified after the changes that are being
+ * reverted ('newer').
  */
 export type SkipReason = 'leased' | 'extra' | 'there' | 'newer'
 
 export type PlanItem = PlannedChange | SkipReason
 
+/** Returns the change that resolves one difference, or the reason why `rules` skip it. */
 export function planChange({ key, before, after }: Difference, rules: PlanRules): PlanItem {
   const expected = before?.modRevision ?? 0
   if (after === undefined) {
@@ -55,7 +62,7 @@ export function planChange({ key, before, after }: Difference, rules: PlanRules)
   return { key, before, expected, value: after.value, lease }
 }
 
-/** What makes `now` like `wanted`. */
+/** Yields the plan that makes `current` match `desired` within `ranges`. */
 export async function* planSync(
   { current, desired }: { current: ComparableSource; desired: ComparableSource },
   ranges: readonly KeyRange[],
@@ -68,7 +75,10 @@ export async function* planSync(
   }
 }
 
-/** What takes back the changes between two states of one history, for keys that stayed since. */
+/**
+ * Yields the plan that reverts the changes between two states of one history, for the keys that
+ * have not been modified since.
+ */
 export async function* planRevert(
   {
     older,
@@ -94,19 +104,19 @@ export async function* planRevert(
   }
 }
 
-/** What a plan needs of the side that says how it shall be. */
+/** The part of `Source` that a plan needs from the side that holds the desired state. */
 export type DesiredSource = Pick<Source, 'name' | 'timeline' | 'pairs' | 'get'>
 
 interface Relocation {
-  /** What keys begin with in the source. */
+  /** The prefix of the keys in the source. */
   from: Buffer
-  /** What stands there instead. */
+  /** The prefix that replaces it. */
   to: Buffer
 }
 
 /**
- * A source whose keys have another prefix: what `copy` copies, and where it goes. It answers for
- * keys that begin with `to`: one key, or all below.
+ * Returns a view of `source` in which the key prefix `from` is replaced by `to`, as `copy` needs.
+ * It can be queried for keys that start with `to`: either a single key or a whole prefix.
  */
 export function withReplacedPrefix(source: DesiredSource, { from, to }: Relocation): DesiredSource {
   const toSourceKey = (key: Buffer): Buffer => Buffer.concat([from, key.subarray(to.length)])
@@ -116,11 +126,12 @@ export function withReplacedPrefix(source: DesiredSource, { from, to }: Relocati
   }
   return {
     name: source.name,
-    // Other keys have other histories: only values can be compared.
+    // The renamed keys have no history in common with the target, so only values can be compared.
     timeline: {},
     async *pairs({ key, range_end: end }: KeyRange, options: ReadOptions = {}) {
       const { isWanted = () => true, ...rest } = options
-      // The range of all keys begins with a byte that is no part of a key.
+      // The range of all keys starts at a NUL byte, which is not part of any key and must not be
+      // translated.
       const isEverything = key.equals(openEnd) && end.equals(openEnd)
       const sourceKey = isEverything ? from : toSourceKey(key)
       const range = end.length === 0 ? { key: sourceKey, range_end: end } : prefixRange(sourceKey)

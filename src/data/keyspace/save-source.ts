@@ -1,5 +1,5 @@
-// saved-file.ts: an ordinary snapshot file of what a word names: a moment of a backup, an older
-// revision of a snapshot file, the directory of a stopped member.
+// This module writes an ordinary snapshot file from a source on disk: a moment of a continuous
+// backup, an older revision of a snapshot file, or the data directory of a stopped member.
 import path from 'node:path'
 import type { Clock } from '../../platform/clock.js'
 import { compactRevisionAt, openMomentRecords } from '../backup/moment.js'
@@ -16,19 +16,24 @@ interface SaveSourceDeps extends StoreDeps {
   clock: Pick<Clock, 'wall'>
 }
 
-/** Undefined: the text names a file as it is, or nothing that there is. */
+/**
+ * Parses `text` as a reference to a continuous backup. Returns undefined if it names a plain file,
+ * or no existing backup.
+ */
 export async function parseBackupSpec(
   text: string,
   { files }: Pick<SaveSourceDeps, 'files'>,
 ): Promise<SourceSpec | undefined> {
   const spec = tryParseSpec(text)
   if (spec?.kind !== 'path') return undefined
-  // Whoever opens it as a file says what is wrong with it.
+  // Treat a failed stat as a file: the caller then opens it and reports the error.
   const stats = await files.stat(text).catch(() => ({ isFile: true }))
   return !stats?.isFile && (await isBackup(spec.path, files)) ? spec : undefined
 }
 
-/** Commands that take a file have errors of their own for what is none. */
+/**
+ * Returns undefined for an invalid spec, because commands that take a file report their own errors.
+ */
 function tryParseSpec(text: string): SourceSpec | undefined {
   try {
     return parseSourceSpec(text)
@@ -37,7 +42,10 @@ function tryParseSpec(text: string): SourceSpec | undefined {
   }
 }
 
-/** Returns the revision. Throws SourceError, SnapshotError or CorruptionError. */
+/**
+ * Saves the source that `spec` names as the snapshot file `target`, and returns its revision.
+ * Throws SourceError, SnapshotError or CorruptionError.
+ */
 export async function saveSourceAsSnapshot(
   target: string,
   spec: SourceSpec,
@@ -87,7 +95,7 @@ async function openContents(spec: PathSpec, deps: SaveSourceDeps): Promise<Snaps
   )
 }
 
-/** The records of a backup that backupWord() found. */
+/** Opens the records of a backup that `parseBackupSpec` has recognized. */
 export async function openBackupRecords(spec: SourceSpec, deps: SaveSourceDeps): Promise<Records> {
   if (spec.kind !== 'path') throw new SourceError('it is not a backup')
   const { store, moment } = await resolveMoment(deps, spec)

@@ -1,31 +1,35 @@
-// matches.ts: which pairs a search is about. All conditions that are given must hold.
+// This module turns the conditions of a search into a predicate on key-values. A key-value matches
+// if it meets all the conditions that are set.
 import type { KeyValueView } from '../../protocol/etcd/key-value-view.js'
 import type { Pattern } from './pattern.js'
 import type { ReadDetail } from './source.js'
 
 export interface Search {
-  /** Of the last name of a key. */
+  /** A pattern for the last path segment of the key. */
   name?: Pattern | undefined
   separator: Buffer
-  /** Of the whole key. */
+  /** Patterns for the whole key. */
   regexes: readonly Pattern[]
-  /** Anywhere in the value. */
+  /** Bytes that must occur in the value. */
   value?: Buffer | undefined
   valueRegex?: Pattern | undefined
-  /** Anywhere in the key or in the value. */
+  /** Bytes that must occur in the key or in the value. */
   text?: Buffer | undefined
-  /** What the conditions on a value look at, instead of its bytes. */
+  /**
+   * Decodes a value. If it is set, conditions on the value apply to its result instead of the raw
+   * bytes.
+   */
   read?: ((value: Uint8Array, key: Uint8Array) => string) | undefined
-  /** Only what was changed after this revision. */
+  /** Matches only keys that were modified after this revision. */
   newerThan?: number | undefined
   largerThan?: number | undefined
-  /** 0n: keys without one. */
+  /** The lease that the key must have; 0n matches keys without a lease. */
   lease?: bigint | undefined
 }
 
 type Condition = (kv: KeyValueView) => boolean
 
-/** What a source has to read for it. */
+/** Returns how much of each key-value a source must read to evaluate the search. */
 export function requiredDetail(
   { value, valueRegex, text, largerThan, lease }: Search,
   needsSizes = false,
@@ -34,11 +38,14 @@ export function requiredDetail(
   return needsSizes || largerThan !== undefined || lease !== undefined ? 'sizes' : 'keys'
 }
 
-/** Quickest for pairs in the order in which a source gives them. */
+/**
+ * Returns the predicate for `search`. It is fastest when called with key-values in the order in
+ * which a source yields them.
+ */
 export function createMatcher(search: Search): Condition {
   const { regexes, value, valueRegex, newerThan, largerThan, lease, read } = search
   const conditions: Condition[] = []
-  // The cheap ones first.
+  // The cheap conditions come first.
   if (newerThan !== undefined) conditions.push(({ modRevision }) => modRevision > newerThan)
   if (largerThan !== undefined) conditions.push(({ valueSize }) => valueSize > largerThan)
   if (lease !== undefined) conditions.push((kv) => kv.lease === lease)
@@ -92,15 +99,15 @@ function valueCondition(needle: Buffer, read: Search['read']): Condition {
 }
 
 /**
- * Whether a part of the bytes has something in it. The parts stand behind each other in the bytes
- * of an answer. So these are searched as a whole, from one find to the next, and most parts are not
- * looked at by themselves.
+ * Returns a function that tests whether a part of a buffer contains `needle`. Keys and values lie
+ * one after another in the buffer of a response, so it searches the whole buffer from one match to
+ * the next, and most parts need no search of their own.
  */
 function createFinder(
   needle: Buffer,
 ): (bytes: Buffer, partFrom: number, partTo: number) => boolean {
   let searchedBytes: Buffer | undefined
-  /** No find begins in the searched bytes from `from` on and before `found`. */
+  /** No match starts in `searchedBytes` at or after `from` and before `matchOffset`. */
   let [from, matchOffset] = [0, 0]
   return (bytes, partFrom, partTo) => {
     if (bytes !== searchedBytes || partFrom < from || partFrom > matchOffset) {
@@ -116,10 +123,10 @@ function createFinder(
 const windowBytes = 64 * 1024
 
 /**
- * Keys and values as text, for regular expressions. To make a string of each one of a million takes
- * longer than to search it. So a whole stretch of the answer that they stand in becomes one string,
- * a character for each byte, and a key is cut out of it. That is right for ASCII; what has other
- * bytes is decoded by itself.
+ * Decodes keys and values to strings for regular expressions. Decoding each of a million keys
+ * separately takes longer than searching them, so a whole window of the response is decoded as
+ * latin1 and each key is sliced out of it. That is correct for ASCII; anything else is decoded
+ * separately as UTF-8.
  */
 class WindowedDecoder {
   #bytes: Buffer | undefined
@@ -127,7 +134,7 @@ class WindowedDecoder {
   #to = 0
   #window = ''
 
-  /** Quick when places are asked for in the order in which they stand. */
+  /** Decodes the bytes from `from` to `to`. It is fast when called with ascending offsets. */
   decode(bytes: Buffer, from: number, to: number): string {
     for (let at = from; at < to; at++) {
       if ((bytes[at] ?? 0) >= 0x80) return bytes.toString('utf8', from, to)

@@ -1,5 +1,6 @@
-// file.ts: the keys of a snapshot file or of the data directory of a stopped member, now or at any
-// revision that they keep, without a server.
+// This module implements `Source` for a snapshot file or the data directory of a stopped member,
+// without a server. It can read at the newest revision or at any older one that has not been
+// compacted.
 
 import { type KeyRange, openEnd } from '../../connection/key-range.js'
 import type { Files } from '../../platform/files.js'
@@ -23,11 +24,14 @@ import {
 
 interface SnapshotSourceOptions {
   path: string
-  /** Absent: the newest that the file has. */
+  /** The revision to read at. The default is the newest one in the file. */
   revision?: number | undefined
 }
 
-/** Throws SourceError, SnapshotError or CorruptionError. */
+/**
+ * Opens a snapshot file or a data directory as a source. Throws SourceError, SnapshotError or
+ * CorruptionError.
+ */
 export async function openSnapshotSource(
   { files }: { files: Files },
   { path, revision }: SnapshotSourceOptions,
@@ -52,7 +56,7 @@ export async function openSnapshotSource(
   return new SnapshotSource(path, records, revision ?? lastRevision)
 }
 
-/** The keys of records, wherever those are kept, as they were at a revision. */
+/** A source that reads the keys as of one revision from MVCC records, wherever those are stored. */
 export class RecordsSource implements Source {
   readonly name: string
   readonly #records: Records
@@ -60,7 +64,7 @@ export class RecordsSource implements Source {
   readonly #reader: KeyReader
   #ttls: Promise<ReadonlyMap<bigint, number>> | undefined
 
-  /** Closes the records at its end. */
+  /** Takes ownership of `records`: closing the source closes them. */
   constructor(name: string, records: Records, revision: number) {
     this.name = name
     this.#records = records
@@ -117,7 +121,10 @@ export class RecordsSource implements Source {
   }
 }
 
-/** A range as etcd writes it, as an interval: see key-range.ts. */
+/**
+ * Converts an etcd key range to an interval. An empty `range_end` means the single key, and a NUL
+ * byte means no upper bound.
+ */
 export function toInterval({ key, range_end: end }: KeyRange): Interval {
   if (end.length === 0) return { from: key, end: Buffer.concat([key, Buffer.of(0)]) }
   return { from: key, end: end.equals(openEnd) ? undefined : end }

@@ -1,22 +1,22 @@
-// sorted-keys.ts: found keys by their size or by their last change. All of them are kept until the
-// last one is there, so only what is shown of each.
+// This module sorts search results by value size or by mod revision. All results must be held until
+// the last one arrives, so only the fields that are printed are kept.
 import type { KeyValueView } from '../../protocol/etcd/key-value-view.js'
 import { SourceError } from './source.js'
 
 export const sortOrders = ['size', 'revision'] as const
 export type SortOrder = (typeof sortOrders)[number]
 
-/** What is shown of a key. */
+/** The fields of a key-value that are printed. */
 export type FoundKey = Pick<
   KeyValueView,
   'key' | 'value' | 'valueSize' | 'createRevision' | 'modRevision' | 'version'
 >
 
-/** Of all keys and values in memory; with what each takes beside them. */
+/** The memory limit for all results: their keys and values, plus `rowOverheadBytes` each. */
 const memoryBytesMax = 256 * 1024 * 1024
 const rowOverheadBytes = 200
 
-/** The largest or the newest first; otherwise in the order in which they came. */
+/** Returns the results with the largest or the newest first. Ties keep their original order. */
 export async function sortResults(
   batches: AsyncIterable<Iterable<KeyValueView>>,
   { order, withValues }: { order: SortOrder; withValues: boolean },

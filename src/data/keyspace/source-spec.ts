@@ -1,23 +1,25 @@
-// source-word.ts: what --from and --to name.
+// This module parses the argument of --from and --to, which names a source of keys:
 //
 //     1800                      the cluster at that revision
-//     backup.db, ./dir          a file or a directory; backup.db@1800 at an older revision
-//     /backup/prod@14:05        a backup that follows a cluster, at a time: see time-word.ts
-//     s3://BUCKET/prod@14:05    the same in a bucket: see bucket/place.ts
-//     @20m                      the backup of the cluster, 20 minutes ago
+//     backup.db, ./dir          a file or a directory; backup.db@1800 is an older revision of it
+//     /backup/prod@14:05        a continuous backup at a time (see `parseTime`)
+//     s3://BUCKET/prod@14:05    the same in an S3 bucket
+//     @20m                      the cluster's backup, 20 minutes ago
 //     https://10.0.0.7:2379     another cluster; several endpoints are separated by commas
-//     staging, staging@1800     the cluster of that context. It looks like a path here: only who
-//                               knows the contexts can tell, and calls it a context then
+//     staging, staging@1800     the cluster of that context
+//
+// A context name is parsed as a path here. The caller, which knows the contexts, converts it.
 import { parseS3Location } from '../s3/location.js'
 import { isTimeSpec } from './time-spec.js'
 
-/** Not both. */
+/** A point in a source's history. At most one of the fields is set. */
 interface MomentSuffix {
   readonly revision?: number
-  /** As typed. */
+  /** The time as the user typed it. */
   readonly time?: string
 }
 
+/** A parsed source argument: a cluster or a path, optionally at a revision or time. */
 export type SourceSpec =
   | ({
       readonly kind: 'cluster'
@@ -26,10 +28,13 @@ export type SourceSpec =
     } & MomentSuffix)
   | ({ readonly kind: 'path'; readonly path: string } & MomentSuffix)
 
-/** A cluster beside the one that the flags name. */
+/** A cluster other than the one that the global flags select. */
 export type OtherCluster = { readonly endpoints: readonly string[] } | { readonly context: string }
 
-/** Undefined: the cluster that the flags name, or no cluster. */
+/**
+ * Returns the other cluster that `spec` names, or undefined if it names the default cluster or a
+ * path.
+ */
 export function otherClusterOf(spec: SourceSpec | undefined): OtherCluster | undefined {
   if (spec?.kind !== 'cluster') return undefined
   const { endpoints, context } = spec
@@ -37,7 +42,9 @@ export function otherClusterOf(spec: SourceSpec | undefined): OtherCluster | und
   return endpoints && { endpoints }
 }
 
-/** Throws RangeError, with the reason for a person, for a word that names nothing. */
+/**
+ * Parses a source argument. Throws RangeError, with a reason to show to the user, if it is invalid.
+ */
 export function parseSourceSpec(text: string): SourceSpec {
   if (text === '') throw new RangeError('it is empty')
   if (/^[+-]?\d+$/.test(text)) return { kind: 'cluster', revision: parseRevision(text) }
@@ -48,7 +55,7 @@ export function parseSourceSpec(text: string): SourceSpec {
   return { kind: 'path', path: location, ...moment }
 }
 
-/** What stands in front of the last `@`, if a moment stands behind it. */
+/** Splits `text` at its last `@` if a revision or time follows it. */
 function splitMoment(text: string): MomentSuffix & { location: string } {
   const atIndex = text.lastIndexOf('@')
   const moment = atIndex < 0 ? '' : text.slice(atIndex + 1)
@@ -57,7 +64,10 @@ function splitMoment(text: string): MomentSuffix & { location: string } {
   return isTimeSpec(moment) ? { location, time: moment } : { location: text }
 }
 
-/** A URL, a socket, or what etcdctl takes without a scheme: `10.0.0.7:2379`. */
+/**
+ * Returns whether `text` is a URL, a Unix socket, or an address without a scheme as etcdctl accepts
+ * it: `10.0.0.7:2379`.
+ */
 const isEndpoint = (text: string): boolean =>
   /^([a-z]+:\/\/|unixs?:)/i.test(text) || /^[^/\\]+:\d+$/.test(text)
 

@@ -1,14 +1,14 @@
-// source.ts: what can say which keys there are, whatever they are kept in. Commands that browse,
-// compare and copy keys read from a source and do not know which.
+// A `Source` is a read-only view of a set of keys, wherever they are stored. The commands that
+// browse, compare and copy keys read from a source without knowing its kind:
 //
-//     cluster.ts     a cluster, now or at an older revision
-//     file.ts        a snapshot file or the data directory of a stopped member
-//     backup.ts      a backup that follows a cluster, at any moment
-//     exported.ts    what `export` wrote: a file or a folder
+//     ClusterSource     a cluster, at its current or an older revision
+//     SnapshotSource    a snapshot file or the data directory of a stopped member
+//     BackupSource      a continuous backup at any moment that it covers
+//     ExportSource      a file or directory written by `export`
 //
-// Everything that one source says is of one revision: other people's writes never show in half of a
-// listing. Memory does not grow with the number of keys: pairs come in batches, and who keeps one
-// for long keeps a copy.
+// A source returns everything at one revision, so concurrent writes never appear halfway through a
+// listing. Memory use does not grow with the number of keys: key-values arrive in batches that
+// share a buffer, and a caller that keeps one for long must copy it.
 
 import type { Connection } from '../../connection/connection.js'
 import type { KeyRange } from '../../connection/key-range.js'
@@ -18,109 +18,150 @@ import type { KeyUsage } from '../snapshot/key-reader.js'
 export type { KeyUsage } from '../snapshot/key-reader.js'
 
 /**
- * What is wanted of each pair beside its key, its revisions and its version: nothing more, the size
- * of the value and the lease, or the value, too. Files know sizes without reading the values.
+ * What to read for each key besides its name, revisions and version: nothing ('keys'), the value
+ * size and the lease ('sizes'), or the value as well ('values'). Files know the sizes without
+ * reading the values.
  */
 export type ReadDetail = 'keys' | 'sizes' | 'values'
 
 export interface ReadOptions {
-  /** `keys` if it is left out. */
+  /** The default is 'keys'. */
   detail?: ReadDetail
   /**
-   * Leaves out pairs for which it is false, and with them the cost of an object for each. A pair
-   * that it is asked about changes afterwards, unless it is one of those that are wanted.
+   * Skips the key-values for which it returns false, which saves allocating an object for each. The
+   * object passed to it is reused afterwards, unless it returns true.
    */
   isWanted?: (kv: KeyValueView) => boolean
-  /** Pairs that are surely needed. Not more are read before the first ones are handed on. */
+  /**
+   * The number of key-values that the caller certainly needs. No more than these are read before
+   * the first batch is yielded.
+   */
   firstMax?: number
 }
 
 export interface LookupOptions {
-  /** Revisions are wanted, and no values. */
+  /** If true, only the revisions are needed, not the values. */
   keysOnly?: boolean
 }
 
-/** In the order of their keys; undefined: no such key. */
+/**
+ * The results of a lookup, in the order of the requested keys. An entry is undefined if its key
+ * does not exist.
+ */
 export type LookupResults = readonly (KeyValueView | undefined)[]
 
-/** What a range begins with. */
+/** The first keys of a range, and whether more follow. */
 export interface FirstKeys {
   readonly keys: readonly Buffer[]
   readonly hasMore: boolean
 }
 
-/** A level of names: see level.ts. */
+/**
+ * A key prefix that is treated as a directory: `/app` covers the key `/app` and all keys below
+ * `/app/`, but not `/application`.
+ */
 export interface KeyDirectory {
-  /** As typed; empty: all keys. */
+  /** The prefix as the user typed it. An empty prefix means all keys. */
   readonly prefix: Buffer
-  /** At least one byte. */
+  /** The separator between path segments, at least one byte long. */
   readonly separator: Buffer
 }
 
 export interface Source {
-  /** What a message calls it: `backup.db`, `http://10.0.0.7:2379`. */
+  /** The name used in messages, such as `backup.db` or `http://10.0.0.7:2379`. */
   readonly name: string
   /**
-   * The history that its revisions are of. Where two sources share it, a key with the same
-   * modRevision has the same value, which then need not be read.
+   * Identifies the history that the revisions belong to. If two sources have the same timeline, a
+   * key with the same `modRevision` in both has the same value, which then need not be read.
    */
   readonly timeline: object | string
-  /** Of an export: the keys that it was made of. Its pairs come without revisions. */
+  /**
+   * Set only for an export: the directory that was exported. The key-values of an export have no
+   * revisions.
+   */
   readonly directory?: KeyDirectory
-  /** The revision that everything is read at; 0 where there are none. */
+  /** Returns the revision at which everything is read, or 0 if the source has no revisions. */
   revision(): Promise<number>
-  /** The first revision at which the same keys can be read. Absent where there is only one. */
+  /**
+   * Returns the oldest revision at which the same store can be read. Absent if there is only one
+   * revision.
+   */
   oldestRevision?(): Promise<number>
-  /** The pairs of a range, in key order. */
+  /** Yields the key-values of `range` in key order. */
   pairs(range: KeyRange, options?: ReadOptions): AsyncIterable<readonly KeyValueView[]>
-  /** The same in one object, which changes with each pair; absent where that spares nothing. */
+  /**
+   * Like `pairs`, but reuses one object, so each key-value is valid only until the next. Absent if
+   * that would save nothing.
+   */
   transientPairs?(range: KeyRange, options?: ReadOptions): AsyncIterable<Iterable<KeyValueView>>
-  /** The first keys of many ranges, at most `max` of each, in one call; only for clusters. */
+  /** Returns up to `max` first keys of each range, in one call. Only clusters implement it. */
   firstKeys?(ranges: readonly KeyRange[], max: number): Promise<readonly FirstKeys[]>
   /**
-   * Every change that is left of the keys of a range, oldest first, up to the revision. What was
-   * there before the oldest revision that is left counts as put when it was changed last.
+   * Yields every retained change to the keys of `range`, oldest first, up to the source's revision.
+   * A key that was last written before the oldest retained revision appears as a put at its mod
+   * revision.
    */
   changes(range: KeyRange): AsyncIterable<readonly Change[]>
-  /** Whether changes come with their times, as far as somebody has written them down. */
+  /** Whether changes come with their times, as far as a backup has recorded them. */
   readonly hasTimes?: boolean
-  /** What each key of a range takes, in key order; a file tells of its past, too. */
+  /**
+   * Yields the space used by each key of `range`, in key order. A file also reports the space used
+   * by old revisions.
+   */
   usage(range: KeyRange): AsyncIterable<readonly KeyUsage[]>
-  /** The pairs of these keys, with their values, in the same order; undefined: no such key. */
+  /**
+   * Returns the key-values of `keys`, with their values, in the same order. An entry is undefined
+   * if its key does not exist.
+   */
   get(keys: readonly Buffer[]): Promise<(KeyValueView | undefined)[]>
-  /** The same for any number of keys: see eachOf(). */
+  /** Like `get`, but for any number of keys, in batches. Call it through `lookUpKeys`. */
   each?(keys: readonly Buffer[], options?: LookupOptions): AsyncIterable<LookupResults>
   /**
-   * The keys of a range that were changed between this source and another one of its history, in
-   * order, and maybe others. Undefined: it takes less to compare all, or nothing is known of them.
+   * Returns a sorted superset of the keys of `range` that changed between this source and `other`,
+   * a source of the same history. Returns undefined if they are unknown, or if comparing all keys
+   * is cheaper.
    */
   touched?(range: KeyRange, other: ComparableSource): Promise<Latin1Keys | undefined>
-  /** Of a backup: the changes behind its revision, up to `to`. Undefined: it lacks some of them. */
+  /**
+   * Only for a backup: yields the changes after the source's revision, up to `to`. Returns
+   * undefined if the backup lacks some of them.
+   */
   changesUntil?(range: KeyRange, to: number): AsyncIterable<readonly Change[]> | undefined
-  /** Of a cluster that runs: a backup of it asks whether it is the one. */
+  /**
+   * Set only for a running cluster. A backup uses it to check whether this is the cluster that it
+   * was made from.
+   */
   readonly running?: LiveCluster
-  /** Seconds that a lease was granted for; undefined: it is gone. */
+  /**
+   * Returns the TTL in seconds that `lease` was granted with, or undefined if the lease no longer
+   * exists.
+   */
   ttlOf(lease: bigint): Promise<number | undefined>
+  /** Returns the number of keys in each range. */
   counts(ranges: readonly KeyRange[]): Promise<number[]>
-  /** Gives files free. Connections belong to whoever opened them. */
+  /** Closes the source's files. Connections are closed by the code that opened them. */
   close(): Promise<void>
 }
 
-/** Keys in order, with a character for each byte: as Buffers they take several times the memory. */
+/**
+ * Sorted keys as latin1 strings, one character per byte. As Buffers they would take several times
+ * the memory.
+ */
 export type Latin1Keys = readonly string[]
 
-/** What a comparison asks of a side. */
+/** The part of `Source` that a comparison needs from each side. */
 export type ComparableSource = Pick<Source, 'timeline' | 'pairs' | 'get' | 'touched' | 'running'>
 
 export interface LiveCluster extends Pick<Source, 'revision' | 'counts'> {
   readonly connection: Connection
 }
 
-/** Nothing is there, or not at that revision. */
+/** The source does not exist, is invalid, or does not have the requested revision. */
 export class SourceError extends Error {
   override readonly name = 'SourceError'
 }
 
+/** Returns the error message for a revision that was compacted. */
 export const compactedRevisionMessage = (
   name: string,
   revision: number,
@@ -130,5 +171,6 @@ export const compactedRevisionMessage = (
   return `${name}: revision ${revision} was compacted${oldestNote}`
 }
 
+/** Returns the error message for a revision that does not exist yet. */
 export const futureRevisionMessage = (name: string, revision: number, newest: number): string =>
   `${name}: revision ${revision} lies ahead; the newest is ${newest}`

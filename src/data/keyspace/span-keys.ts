@@ -1,12 +1,14 @@
-// span-keys.ts: which keys to compare at which revisions, to take back some spans of revisions.
+// This module decides which keys to compare at which revisions in order to revert several spans of
+// revisions.
 //
-// On a busy cluster others write between the transactions of a command, so its undo names hundreds
-// of spans. A key that was changed in one span and nowhere else between the first and the last is
-// the same at their outer ends as at the ends of its own. So all such keys are compared at once:
+// On a busy cluster, other clients write between the transactions of a command, so undoing the
+// command can involve hundreds of spans. If a key was changed in only one span, and not between the
+// spans, it has the same state at the outer ends of all spans as at the ends of its own. All such
+// keys are therefore compared at once:
 //
-//     spans        10-11      13        15          a and c    compared at 9 and 15
-//     they change  a b        c         b d         b          at 14 and 15, and at 9 and 11
-//     others             x         d                d          at 14 and 15
+//     spans          10-11      13        15        a and c    compared at 9 and 15
+//     they change    a b        c         b d       b          at 14 and 15, and at 9 and 11
+//     others change        x         d              d          at 14 and 15
 import type { KeyRange } from '../../connection/key-range.js'
 import type { Latin1Keys } from './source.js'
 import {
@@ -21,15 +23,23 @@ export interface SpanKeys {
   readonly keys: Latin1Keys
 }
 
-/** For each span. More keys would take more memory than a comparison of all at its ends. */
+/**
+ * The maximum number of changes per span. More would take more memory than comparing all keys at
+ * the ends of the span.
+ */
 const changesMax = 300_000
 
+/** Returns the smallest span that contains all of `spans`. */
 export const outerSpan = (spans: readonly RevisionSpan[]): RevisionSpan => ({
   first: spans.reduce((min, { first }) => Math.min(min, first), Number.POSITIVE_INFINITY),
   last: spans.reduce((max, { last }) => Math.max(max, last), 0),
 })
 
-/** The outer span first, then the others in their order. Undefined: compare all keys for each. */
+/**
+ * Groups the changed keys by the span at whose ends they must be compared: the outer span first,
+ * then `spans` in order. Returns undefined if the caller must compare all keys for each span
+ * instead.
+ */
 export async function groupKeysBySpan(
   readChanges: ReadChanges,
   ranges: readonly KeyRange[],
@@ -41,7 +51,7 @@ export async function groupKeysBySpan(
   const limits = {
     revisionsMax: watchRevisionsMax * spans.length,
     changesMax: changesMax * spans.length,
-    // The values are needed anyway.
+    // There is no size limit, because the values have to be read anyway.
     bytesMax: Number.POSITIVE_INFINITY,
   }
   let current = { revision: 0, keys: keysBetweenSpans }

@@ -1,36 +1,44 @@
-// text-lines.ts: a text line by line, from any place in it, as often as it is asked for, without
-// holding it in memory.
+// This module reads a text line by line, from any position and any number of times, without holding
+// it in memory.
 import { isUtf8 } from 'node:buffer'
 import { SourceError } from './source.js'
 
-/** An open file, or bytes in memory. */
+/** Text with random access: an open file, or bytes in memory. */
 export interface TextInput {
   readonly name: string
-  /** Fills `buffer` from `position`; returns the bytes read, none only at the end. */
+  /**
+   * Fills `buffer` from `position` and returns the number of bytes read, which is 0 only at the
+   * end.
+   */
   read(buffer: Uint8Array, position: number): Promise<number>
 }
 
 export interface LinePosition {
-  /** In bytes. */
+  /** The offset in bytes. */
   readonly offset: number
-  /** Counted from one. */
+  /** The line number, starting at 1. */
   readonly line: number
 }
 
 export const startOfText: LinePosition = { offset: 0, line: 1 }
 
-/** Lines that follow each other, and where the first one begins. */
+/** Consecutive lines, and the position of the first one. */
 interface LineBatch extends LinePosition {
-  /** Those of a file from Windows end with a carriage return. */
+  /**
+   * The lines without their line feeds. Those of a Windows file still end with a carriage return.
+   */
   readonly lines: readonly string[]
 }
 
 const chunkBytes = 256 * 1024
 
-/** A longer line is no line of a text file: nothing may fill the memory. */
+/** A file with a longer line is not a text file. The limit keeps it from exhausting memory. */
 const lineBytesMax = 64 * 1024 * 1024
 
-/** @throws SourceError for what is not UTF-8 */
+/**
+ * Yields the lines of `text` in batches, starting at `from`. Throws SourceError if the text is not
+ * UTF-8.
+ */
 export async function* readLines(
   text: TextInput,
   from: LinePosition = startOfText,
@@ -60,7 +68,7 @@ export async function* readLines(
 
 const lineFeed = 0x0a
 
-/** The byte-order mark that editors of Windows write in front. */
+/** The byte order mark that Windows editors write at the start of a file. */
 const byteOrderMark = Buffer.from('\ufeff')
 
 function invalidUtf8Error(name: string, bytes: Buffer, line: number): SourceError {
@@ -73,7 +81,7 @@ function invalidUtf8Error(name: string, bytes: Buffer, line: number): SourceErro
   return new SourceError(`${name}, line ${badLine}: it is not UTF-8 text`)
 }
 
-/** The same for what is in memory already. */
+/** Wraps a buffer as a `TextInput`. */
 export const textFromBuffer = (name: string, content: Buffer): TextInput => ({
   name,
   read: async (buffer, position) => content.copy(buffer, 0, position),

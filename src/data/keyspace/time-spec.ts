@@ -1,11 +1,11 @@
-// time-word.ts: the times that can stand behind the `@` of a source, as people say them.
+// This module parses and formats the times that can follow the `@` in a source argument:
 //
-//     20m, 1h30m, 2d          how long ago
-//     14:05, 14:05:30         the last time that a clock on the wall showed this
+//     20m, 1h30m, 2d          that long ago
+//     14:05, 14:05:30         the most recent occurrence of that local time
 //     2026-12-23, 2026-12-23 14:05, 2026-12-23T14:05:00Z, …+01:00
 //
-// Without a zone it is the time of this machine. An hour that the end of summer time repeats has
-// each of its times twice: nobody should guess which one is meant.
+// A time without a zone is in this machine's time zone. When daylight saving time ends, one hour
+// occurs twice; a time in that hour is rejected as ambiguous instead of guessed.
 import { unsignedDurationMs } from '../../protocol/etcd/duration.js'
 import { SourceError } from './source.js'
 
@@ -16,7 +16,10 @@ const datePattern =
 export const isTimeSpec = (text: string): boolean =>
   unsignedDurationMs(text) !== undefined || timeOfDayPattern.test(text) || datePattern.test(text)
 
-/** Milliseconds since 1970. Throws SourceError for a time that there is not, or twice. */
+/**
+ * Returns the time in milliseconds since the Unix epoch. Throws SourceError if it does not exist or
+ * is ambiguous.
+ */
 export function parseTime(text: string, now: number): number {
   const durationMs = unsignedDurationMs(text)
   if (durationMs !== undefined) return now - Math.round(durationMs)
@@ -42,11 +45,14 @@ function parseZoneOffsetMs(zone: string): number {
   return sign === '-' ? -offsetMs : offsetMs
 }
 
-/** Throws for the 31st of June and for 25:00. */
+/**
+ * Converts date and time fields to a UTC timestamp. Throws SourceError for invalid ones, such as
+ * June 31 or 25:00.
+ */
 function utcTimestamp(text: string, numbers: readonly number[]): number {
   const [year = 0, month = 1, day = 1, hour = 0, minute = 0, second = 0] = numbers
   const time = Date.UTC(year, month - 1, day, hour, minute) + Math.round(second * 1000)
-  // Yesterday, on the first of a month, is day 0 of it.
+  // Day 0 is allowed: it is how the caller expresses yesterday on the first of a month.
   const isValidTime = hour < 24 && minute < 60 && second < 60
   const isValidDay = day === 0 || new Date(time).getUTCDate() === day
   if (isValidTime && isValidDay && month >= 1 && month <= 12) return time
@@ -72,7 +78,10 @@ function localTimestamp(text: string, numbers: readonly number[]): number {
 
 const zoneOffsetAt = (time: number): number => -new Date(time).getTimezoneOffset() * 60_000
 
-/** As it can be typed, with its zone: `2026-10-25T02:30:00+02:00`. */
+/**
+ * Formats a time with its zone offset, in a form that `parseTime` accepts:
+ * `2026-10-25T02:30:00+02:00`.
+ */
 export function formatZonedTime(time: number): string {
   const offset = zoneOffsetAt(time)
   const minutes = Math.abs(offset) / 60_000
@@ -81,6 +90,9 @@ export function formatZonedTime(time: number): string {
   return new Date(time + offset).toISOString().replace(/\.\d+Z$/, offset === 0 ? 'Z' : zone)
 }
 
-/** As people read it and can type it on this machine: `2026-12-23 14:05:01`. */
+/**
+ * Formats a time in the local zone, in a readable form that `parseTime` accepts: `2026-12-23
+ * 14:05:01`.
+ */
 export const formatLocalTime = (time: number): string =>
   new Date(time + zoneOffsetAt(time)).toISOString().slice(0, 19).replace('T', ' ')

@@ -1,5 +1,5 @@
-// touched-keys.ts: which keys were changed between two revisions, as a watch tells them. To compare
-// the two then costs what was changed, and not what else is in the store:
+// This module uses a watch to find the keys that changed between two revisions. The cost of
+// comparing the two revisions then depends on the number of changes, not on the size of the store:
 //
 //     revision 90   a b c d e … 400,000 keys
 //     watch         put c @91   delete x @93
@@ -13,31 +13,39 @@ import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { lookUpKeys } from './key-lookup.js'
 import type { ComparableSource, Latin1Keys } from './source.js'
 
+/** A span of revisions, including both ends. */
 export interface RevisionSpan {
   readonly first: number
   readonly last: number
 }
 
+/** Reads the changes in a span of revisions, for example with a watch. */
 export type ReadChanges = (span: PastSpan) => AsyncIterable<readonly Change[]>
 
 /**
- * etcd reads all that came since for each thousand revisions that it tells. What wrote 500,000 keys
- * has about as many as this.
+ * The maximum number of revisions to watch. For every 1,000 revisions that etcd sends, it rereads
+ * all later ones. A command that writes 500,000 keys creates about this many.
  */
 export const watchRevisionsMax = 4000
 
-/** With what a watch may bring before all keys are compared instead. It tells values, too. */
+/**
+ * What to watch, with the limits beyond which all keys are compared instead. `bytesMax` includes
+ * values, because a watch delivers them too.
+ */
 interface WatchQuery {
   ranges: readonly KeyRange[]
   span: RevisionSpan
-  /** Of the store, if it is known. */
+  /** The newest revision of the store, if it is known. */
   newest?: number
   revisionsMax?: number
   changesMax: number
   bytesMax: number
 }
 
-/** Undefined: comparing all keys takes less, or is what is allowed. */
+/**
+ * Returns the changed keys, sorted. Returns undefined if comparing all keys is cheaper, or if the
+ * watch is not possible.
+ */
 export async function findTouchedKeys(
   readChanges: ReadChanges,
   query: WatchQuery,
@@ -47,7 +55,10 @@ export async function findTouchedKeys(
   return isComplete ? [...keys].sort() : undefined
 }
 
-/** Tells the changes of each range by revision. False: it gave up; compare all keys then. */
+/**
+ * Calls `onChange` for each change, range by range in revision order. Returns false if it gave up,
+ * in which case the caller must compare all keys.
+ */
 export async function watchKeys(
   readChanges: ReadChanges,
   query: WatchQuery,
@@ -59,7 +70,8 @@ export async function watchKeys(
   let [count, bytes] = [0, 0]
   try {
     for (const range of ranges) {
-      // Each revision changed a key, so that of all keys there is a change in the last one.
+      // Every revision changes some key, so a watch of all keys is certain to get an event at the
+      // last revision.
       const isLastKnown = range.key.equals(openEnd) && range.range_end.equals(openEnd)
       for await (const changes of readChanges({ range, from, to, isLastKnown, needsEnd: true })) {
         count += changes.length
@@ -80,13 +92,14 @@ export async function watchKeys(
   }
 }
 
-/** Keys that are turned into bytes at a time: as many as a cluster is asked for at once. */
+/** How many keys are converted to Buffers at a time: as many as the largest lookup in a cluster. */
 const lookupKeysMax = 4096
 
-/** A source as if it had no other keys than these. */
+/** Returns a view of `source` that contains only `keys`. */
 export function restrictToKeys(source: ComparableSource, keys: Latin1Keys): ComparableSource {
   return {
-    // Values are read at once: most of them have changed.
+    // A unique timeline makes the comparison read the values immediately, since most of them have
+    // changed.
     timeline: {},
     async *pairs(range, { detail = 'keys', isWanted = () => true } = {}) {
       const inRange = keysInRange(keys, range)

@@ -1,14 +1,15 @@
-// saved-past.ts: what keys held before tsctl changed them, kept on this machine, because a cluster
-// forgets it at its next compaction. A file for each command, readable by its owner alone:
+// This module keeps a local undo log: the values that keys had before tsctl changed them, which the
+// cluster loses at its next compaction. Each command writes one file, readable only by its owner:
 //
-//     undo-1766524800123-cdf818194e3a8c32-26-31.jsonl    when, cluster, first and last revision
-//     {"key":"app/a","revision":26,"value":"1"}          changed at 26, was 1 before
-//     {"key":"app/b","revision":26}                      new at 26
+//     undo-1766524800123-cdf818194e3a8c32-26-31.jsonl    time, cluster ID, first and last revision
+//     {"key":"app/a","revision":26,"value":"1"}          changed at 26; the value was 1 before
+//     {"key":"app/b","revision":26}                      created at 26
 //     {"key":"app/c","revision":31,"isDeleted":true,"value":"3","lease":"694d81"}
-//     {"endpoints":["10.0.0.7:2379"]}                    where the cluster was
+//     {"endpoints":["10.0.0.7:2379"]}                    the endpoints of the cluster
 //
-// Clusters that were started with the same settings have the same id. So one has to be where it
-// was, too; the newest file that knows a revision counts, and none with later ones than there are.
+// Clusters that were started with the same settings have the same ID, so a file applies only if an
+// endpoint matches too. If several files have a revision, the newest one is used. Files with
+// revisions later than the cluster's are ignored.
 import { isUtf8 } from 'node:buffer'
 import path from 'node:path'
 import type { KeyRange } from '../../connection/key-range.js'
@@ -20,6 +21,7 @@ import { type LeaseRule, type PlanItem, planChange } from './plan.js'
 import type { Source } from './source.js'
 import type { RevisionSpan } from './touched-keys.js'
 
+/** The directory of the undo files, with the current wall-clock time. */
 export interface UndoFolder {
   readonly files: Files
   readonly folder: string
@@ -31,6 +33,9 @@ export interface PreviousValue {
   readonly lease: bigint
 }
 
+/**
+ * A key that was changed, with its previous state; `before` is undefined if the key was created.
+ */
 export interface UndoEntry {
   readonly key: Buffer
   readonly before: PreviousValue | undefined
@@ -41,7 +46,7 @@ const bytesMax = 100 * 1024 * 1024
 const ageMaxMs = 7 * 24 * 60 * 60 * 1000
 
 interface ClusterIdentity {
-  /** In hexadecimal. */
+  /** The cluster ID in hexadecimal. */
   readonly clusterId: string
   readonly endpoints: readonly string[]
 }
@@ -51,18 +56,18 @@ interface StoredUndoTrailer {
   readonly endpoints: readonly string[]
 }
 
-/** The same port, however it is written. */
+/** Normalizes an endpoint, so that different spellings of the same address compare equal. */
 const normalizeEndpoint = (endpoint: string): string =>
   endpoint.replace(/^https?:\/\//, '').replace(/^localhost(?=:|$)/, '127.0.0.1')
 
 interface UndoFile {
   readonly name: string
   readonly wallMs: number
-  /** Undefined: not finished. */
+  /** The cluster and revisions from the file name, or undefined if the file is unfinished. */
   readonly coverage: { clusterId: string; first: number; last: number } | undefined
 }
 
-/** The newest first. */
+/** Lists the undo files, newest first. */
 async function listUndoFiles({ files, folder }: UndoFolder): Promise<UndoFile[]> {
   if (!(await files.exists(folder))) return []
   const undoFiles = (await files.list(folder)).flatMap((name): UndoFile[] => {
@@ -76,7 +81,9 @@ async function listUndoFiles({ files, folder }: UndoFolder): Promise<UndoFile[]>
   return undoFiles.sort((one, other) => other.wallMs - one.wallMs)
 }
 
-/** Writes one file. Errors are those of the disk, or say that it has become too large. */
+/**
+ * Writes one undo file. Its methods fail with file system errors, or when the file grows too large.
+ */
 export class UndoWriter {
   readonly #undoFolder: UndoFolder
   readonly #file: string
@@ -97,7 +104,10 @@ export class UndoWriter {
     this.#handle = await files.open(this.#file, 'create')
   }
 
-  /** What one revision changed. After a failure every further call fails, too. */
+  /**
+   * Appends the previous state of the keys that one revision changed. After a failure, every later
+   * call fails too.
+   */
   add(keys: readonly UndoEntry[], revision: number): Promise<void> {
     const text = Buffer.from(keys.map((key) => `${formatEntry(key, revision)}\n`).join(''))
     this.#writing = this.#writing.then(async () => {
@@ -108,7 +118,10 @@ export class UndoWriter {
     return this.#writing
   }
 
-  /** Gives the file its name, and removes what is too old or too much. */
+  /**
+   * Gives the file its final name, and removes other undo files that exceed the age or total size
+   * limit.
+   */
   async finish(
     { clusterId, endpoints }: ClusterIdentity,
     { first, last }: RevisionSpan,
@@ -131,7 +144,7 @@ export class UndoWriter {
     }
   }
 
-  /** Leaves nothing behind. */
+  /** Closes and removes the unfinished file. */
   async abandon(): Promise<void> {
     await this.#writing.catch(() => undefined)
     await this.#handle?.close().catch(() => undefined)
@@ -156,9 +169,9 @@ const formatBytesField = (name: string, bytes: Buffer): string =>
     ? `"${name}":${JSON.stringify(bytes.toString())}`
     : `"${name}Base64":"${bytes.toString('base64')}"`
 
-/** What takes revisions back that the cluster itself has forgotten. */
+/** The undo data for revisions that the cluster itself has compacted. */
 export interface UndoLog {
-  /** Of keys that stayed since. */
+  /** Yields the plan that reverts the revisions, for the keys that have not been modified since. */
   planRevert(
     now: Pick<Source, 'get'>,
     ranges: readonly KeyRange[],
@@ -166,7 +179,10 @@ export interface UndoLog {
   ): AsyncIterable<readonly PlanItem[]>
 }
 
-/** Undefined unless everything that these revisions did is known. */
+/**
+ * Finds the undo data for `revisions`. Returns undefined unless the undo files cover every one of
+ * them.
+ */
 export async function findUndoLog(
   undoFolder: UndoFolder,
   cluster: ClusterIdentity & { revision: number },

@@ -1,36 +1,39 @@
-// yaml-rows.ts: what `export --format yaml` wrote, some items at a time: the parser takes two
-// hundred bytes of memory for each byte of its text. Items begin at one column, and whatever
-// belongs to them stands further to the right:
+// This module reads a file written by `export --format yaml` a few items at a time, because the
+// YAML parser needs 200 bytes of memory for each byte of input. All items start in the same column,
+// and their contents are indented further:
 //
 //     tsctlExport: 1          the header
 //     keys:
 //     - key: app/a
-//       value: |              an item of two fields
+//       value: |              an item with two fields
 //         - 1
 //     end: 1
 import { parse, YAMLParseError } from 'yaml'
 import { type Fields, lineError, type ReadRows, type RowBatch } from './export-file.js'
 import { type LinePosition, readLines } from './text-lines.js'
 
-/** Lines that are parsed together, unless one item has more. */
+/**
+ * The number of lines that are parsed together. An item is never split, so a chunk may be longer.
+ */
 const linesMax = 512
 
-/** The header, items, or what stands behind them. */
+/** Lines that are parsed together: the header, some items, or the trailer. */
 interface YamlChunk {
   position: LinePosition
   lines: string[]
-  /** Lines at which items begin. */
+  /** The line numbers at which items start. */
   itemLines: number[]
 }
 
 const emptyChunkAt = (position: LinePosition): YamlChunk => ({ position, lines: [], itemLines: [] })
 
+/** Parses a YAML export into rows. */
 export const readYamlRows: ReadRows = async function* (text, from) {
   const { name } = text
   let chunk = emptyChunkAt(from)
-  // Only items are read again from somewhere in the middle.
+  // A read that starts in the middle of the file always starts within the list of items.
   let isInList = from.offset > 0
-  /** An item and what stands in front of its dash, which the first one decides. */
+  /** Matches the first line of an item. The first item fixes the indentation for all others. */
   let itemPattern = /^( *)- /
   for await (const { lines, ...position } of readLines(text, from)) {
     let { offset, line } = position

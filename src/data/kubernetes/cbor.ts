@@ -1,18 +1,18 @@
-// cbor.ts: reads CBOR (RFC 8949) as Kubernetes stores custom resources in it: maps by name, texts
-// as byte strings, and bytes under a tag that says how JSON would have them. Lengths are always
-// given.
+// This module decodes the subset of CBOR (RFC 8949) in which Kubernetes stores custom resources:
+// maps have string keys, strings are encoded as byte strings, and binary data has a tag that gives
+// its JSON encoding. Indefinite lengths are not used.
 import type { Json } from './json.js'
 
-/** Kubernetes puts this tag in front, so that it can be told from JSON. */
+/** The self-described CBOR tag, which Kubernetes writes first to distinguish CBOR from JSON. */
 const cborMagic = Buffer.of(0xd9, 0xd9, 0xf7)
 
 export const isCbor = (value: Uint8Array): boolean =>
   cborMagic.equals(value.subarray(0, cborMagic.length))
 
-/** Deeper nesting is refused, so that a crafted value cannot exhaust the stack. */
+/** Deeper nesting is rejected, so that a crafted value cannot overflow the stack. */
 const depthMax = 100
 
-/** @throws RangeError when the bytes are damaged */
+/** Decodes a CBOR value. Throws RangeError if it is malformed. */
 export function decodeCbor(value: Uint8Array): Json {
   const reader = new CborReader(value)
   const decoded = reader.readItem(0)
@@ -44,7 +44,7 @@ class CborReader {
     if (majorType === 2 || majorType === 3) return utf8.decode(this.#readBytes(argument))
     if (majorType === 6) return this.#readTagged(argument, depth)
     const count = Number(argument)
-    // Each item has a byte: a length that cannot be is not believed.
+    // Each item takes at least one byte, so a larger count is invalid.
     if (count > this.#bytes.length) throw new RangeError('a list is longer than the object')
     if (majorType === 4) return Array.from({ length: count }, () => this.readItem(depth + 1))
     const entries = Array.from({ length: count }, () => {
@@ -97,7 +97,7 @@ function toNumberIfSafe(value: bigint): Json {
   return Number.isSafeInteger(number) ? number : value
 }
 
-/** Five bits of exponent, ten of fraction. */
+/** Decodes a half-precision float: a sign bit, five exponent bits and ten fraction bits. */
 function decodeFloat16(bits: number): number {
   const [sign, exponent, fraction] = [bits >> 15 ? -1 : 1, (bits >> 10) & 0x1f, bits & 0x3ff]
   if (exponent === 0) return sign * fraction * 2 ** -24

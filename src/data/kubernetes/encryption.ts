@@ -1,7 +1,11 @@
-// encryption.ts: reads values that Kubernetes has encrypted, with the keys of the file that the API
-// server gets as --encryption-provider-config. Keys stay in memory.
+// This module decrypts values that Kubernetes has encrypted at rest, using the keys from the API
+// server's --encryption-provider-config file. The keys are held only in memory. An encrypted value
+// starts with:
 //
-//     k8s:enc:PROVIDER:v1:KEY:…      aescbc, aesgcm and secretbox are read here; kms asks a service
+//     k8s:enc:PROVIDER:v1:KEY:…
+//
+// The providers aescbc, aesgcm and secretbox are supported. kms is not, because it needs an
+// external service.
 import { createDecipheriv } from 'node:crypto'
 import { openSecretbox } from './secretbox.js'
 
@@ -20,7 +24,10 @@ const encryptedPrefix = Buffer.from('k8s:enc:')
 export const isEncrypted = (value: Uint8Array): boolean =>
   encryptedPrefix.equals(value.subarray(0, encryptedPrefix.length))
 
-/** Of the parsed file. @throws RangeError saying what is wrong with it */
+/**
+ * Extracts the keys from a parsed EncryptionConfiguration. Throws RangeError, with the reason, if
+ * it is invalid.
+ */
 export function parseEncryptionKeys(config: unknown): EncryptionKeys {
   const resources = getList(config, 'resources')
   if (resources.length === 0) {
@@ -53,7 +60,10 @@ function getList(object: unknown, name: string): readonly unknown[] {
   return Array.isArray(value) ? value : []
 }
 
-/** `key`: where etcd has the value, which some providers mix in. @throws RangeError: why not */
+/**
+ * Decrypts `value`. `key` is its etcd key, which some providers use as authenticated data. Throws
+ * RangeError with the reason if it cannot be decrypted.
+ */
 export function decryptValue(value: Buffer, key: Buffer, keys: EncryptionKeys): Buffer {
   const header = value.toString('latin1', encryptedPrefix.length, encryptedPrefix.length + 300)
   const [provider = '', version = '', name = ''] = header.split(':')
@@ -73,7 +83,7 @@ export function decryptValue(value: Buffer, key: Buffer, keys: EncryptionKeys): 
   const ciphertext = value.subarray(
     encryptedPrefix.length + `${provider}:${version}:${name}:`.length,
   )
-  // Each list of resources has keys of its own, and two may have one name.
+  // Each resource list has its own keys, and two of them may have the same name.
   for (const { provider: candidate, secret } of candidates) {
     const plaintext = decrypters[candidate](ciphertext, secret, key)
     if (plaintext !== undefined) return plaintext
@@ -92,7 +102,8 @@ const decrypters: Readonly<Record<Provider, Decrypt>> = {
         ciphertext.subarray(0, 16),
       )
       const plaintext = Buffer.concat([decipher.update(ciphertext.subarray(16)), decipher.final()])
-      // Nothing else tells a wrong key, whose padding may be right by chance.
+      // CBC is unauthenticated, and a wrong key can give valid padding by chance, so check for a
+      // known format.
       return /^(k8s\0|\xd9\xd9\xf7|\{)/.test(plaintext.toString('latin1', 0, 4))
         ? plaintext
         : undefined
@@ -108,7 +119,10 @@ const decrypters: Readonly<Record<Provider, Decrypt>> = {
   secretbox: (ciphertext, secret) => openSecretbox(ciphertext, secret),
 }
 
-/** Node throws errors of many kinds for bytes that another key has encrypted. */
+/**
+ * Returns undefined if `decrypt` throws. Node throws many kinds of error for data that was
+ * encrypted with another key.
+ */
 function tryDecrypt(decrypt: () => Buffer | undefined): Buffer | undefined {
   try {
     return decrypt()

@@ -1,5 +1,5 @@
-// json.ts: what stored objects hold, whatever they are written in. Whole numbers beyond 2^53 are
-// bigints.
+// `Json` represents the content of a stored Kubernetes object, whichever encoding it is stored in.
+// Integers beyond 2^53 are bigints.
 import { parseJson } from '../../protocol/etcd/exact-json.js'
 
 export type Json =
@@ -11,7 +11,7 @@ export type Json =
   | readonly Json[]
   | { readonly [name: string]: Json }
 
-/** The value of a text of JSON, with each whole number exact; undefined when it is none. */
+/** Parses JSON, keeping all integers exact. Returns undefined if `json` is not valid JSON. */
 export function parseExactJson(json: string): Json | undefined {
   const value = parseJson(json)
   return value === undefined ? undefined : toPlainJson(value)

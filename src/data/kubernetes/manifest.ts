@@ -1,5 +1,6 @@
-// manifest.ts: a stored object as `kubectl apply` takes it: without what the API server and the
-// controllers write, which would be refused, or would tie the new object to things that are gone.
+// This module turns a stored Kubernetes object into a manifest for `kubectl apply`. It removes the
+// fields that the API server and the controllers write, which would be rejected or would tie the
+// new object to objects that no longer exist.
 import type { Json } from './json.js'
 
 type JsonObject = { readonly [name: string]: Json }
@@ -7,7 +8,10 @@ type JsonObject = { readonly [name: string]: Json }
 export const isJsonObject = (value: Json | undefined): value is JsonObject =>
   typeof value === 'object' && value !== null && !Array.isArray(value)
 
-/** The server gives them anew. The uid in ownerReferences would have the object collected. */
+/**
+ * The metadata fields that the API server assigns again. A stale uid in ownerReferences would get
+ * the object garbage-collected.
+ */
 const serverFields = [
   'uid',
   'resourceVersion',
@@ -25,6 +29,7 @@ const jobLabels = ['controller-uid', 'job-name'].flatMap((name) => [
   `batch.kubernetes.io/${name}`,
 ])
 
+/** Returns `object` without the fields that must not be applied. */
 export function toManifest(object: JsonObject): JsonObject {
   const manifest = updateAt(
     omit(withoutUnknownFields(object), ['status']),
@@ -34,7 +39,10 @@ export function toManifest(object: JsonObject): JsonObject {
   return (cleanersByKind[String(object.kind)] ?? ((one) => one))(manifest)
 }
 
-/** Fields that only their number is known of cannot be applied. */
+/**
+ * Removes `unknownFields` recursively, because fields that are known only by number cannot be
+ * applied.
+ */
 function withoutUnknownFields(object: JsonObject): JsonObject {
   const clean = (value: Json): Json =>
     Array.isArray(value)
@@ -47,7 +55,7 @@ function withoutUnknownFields(object: JsonObject): JsonObject {
 }
 
 const cleanersByKind: Readonly<Record<string, (object: JsonObject) => JsonObject>> = {
-  // Its pods are found by the uid of the old one.
+  // The generated selector and labels refer to the uid of the old Job.
   Job: (job) => {
     const selector = objectAt(job, 'spec', 'selector', 'matchLabels')
     if (selector === undefined || !jobLabels.some((name) => name in selector)) return job
@@ -59,10 +67,11 @@ const cleanersByKind: Readonly<Record<string, (object: JsonObject) => JsonObject
       removeJobLabels(labels)(withoutSelector),
     )
   },
-  // The claim of that name may bind it again.
+  // Without the old claim's uid, a new claim with the same name can bind the volume.
   PersistentVolume: (volume) =>
     updateAt(volume, ['spec', 'claimRef'], (claim) => omit(claim, ['uid', 'resourceVersion'])),
-  // A token is of one account, which has another uid now; the controller writes a new one.
+  // The token belongs to a service account that will have a new uid. The controller issues a new
+  // token.
   Secret: (secret) => {
     if (secret.type !== 'kubernetes.io/service-account-token') return secret
     const uid = 'kubernetes.io/service-account.uid'
@@ -80,7 +89,10 @@ function objectAt(object: JsonObject, ...path: string[]): JsonObject | undefined
   return isJsonObject(value) ? value : undefined
 }
 
-/** The same object where there is nothing at the path. */
+/**
+ * Returns a copy with `update` applied to the object at `path`, or `object` itself if there is
+ * none.
+ */
 function updateAt(
   object: JsonObject,
   path: string[],
@@ -92,7 +104,10 @@ function updateAt(
   return isJsonObject(child) ? { ...object, [name]: updateAt(child, rest, update) } : object
 }
 
-/** Kinds that others need come first; what the list lacks, such as custom resources, last. */
+/**
+ * The order in which kinds are applied: those that others depend on come first. Unlisted kinds,
+ * such as custom resources, follow.
+ */
 const applyOrder = [
   'Namespace',
   'CustomResourceDefinition',
@@ -137,15 +152,17 @@ const applyOrder = [
   'APIService',
 ]
 
-/** Below others: to be applied before them. */
+/** Returns the sort rank of a kind. Objects with a lower rank are applied first. */
 export function applyRank(kind: string): number {
   const index = applyOrder.indexOf(kind)
-  // Webhooks may refuse what comes behind them, until their service runs.
+  // Webhooks come last, because they may reject later objects until their service is running.
   if (/WebhookConfiguration$/.test(kind)) return applyOrder.length + 1
   return index < 0 ? applyOrder.length : index
 }
 
-/** Of the controller that made the object, and makes it anew. */
+/**
+ * Returns the uid of the controller that owns the object and would recreate it, if there is one.
+ */
 export function controllerUid({ metadata }: JsonObject): string | undefined {
   const owners = isJsonObject(metadata) ? metadata.ownerReferences : undefined
   const owner = Array.isArray(owners)
@@ -154,13 +171,13 @@ export function controllerUid({ metadata }: JsonObject): string | undefined {
   return isJsonObject(owner) ? String(owner.uid) : undefined
 }
 
-/** Whatever is applied, a controller or a kubelet writes its own. */
+/** Returns whether a controller or kubelet creates this object itself, whatever is applied. */
 export function isAutoGenerated(object: JsonObject): boolean {
   const { kind } = object
   const { name, annotations = {}, ...otherMetadata } = objectAt(object, 'metadata') ?? {}
   const hasAnnotation = (annotation: string): boolean =>
     isJsonObject(annotations) && annotation in annotations
-  // Each namespace gets one; what somebody added to it is kept.
+  // Every namespace gets a default service account. It is kept only if a user has customized it.
   const isUncustomized =
     !('labels' in otherMetadata) &&
     !hasAnnotation('kubectl.kubernetes.io/last-applied-configuration')

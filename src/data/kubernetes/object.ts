@@ -1,13 +1,15 @@
-// object.ts: what a stored object of Kubernetes says, as `kubectl get -o json` would print it.
+// This module decodes a stored Kubernetes object into what `kubectl get -o json` would print. The
+// stored form is:
 //
 //     k8s\0  Unknown { 1 typeMeta { 1 apiVersion, 2 kind }, 2 raw }
 //
-// `raw` is the object in protobuf. What is empty is left out or written as the schema says. Names
-// are in alphabetical order, as kubectl prints them. Whole numbers beyond 2^53 are bigints.
+// `raw` is the object in protobuf. Empty fields are omitted or written as the schema specifies.
+// Field names are sorted alphabetically, as kubectl prints them. Integers beyond 2^53 are bigints.
 //
-// A field that the schema lacks, because its Kubernetes is newer, is shown by its number, so that a
-// change in it is a change: `unknownFields: { "12": … }`. Of a kind that it lacks these are all but
-// the metadata, which every object has as its first field. Custom resources are JSON or CBOR.
+// A field that the schema lacks, because it comes from a newer Kubernetes, is shown by its number
+// so that changes to it are still visible: `unknownFields: { "12": … }`. For an unknown kind this
+// applies to all fields except the metadata, which is field 1 of every object. Custom resources are
+// stored as JSON or CBOR.
 
 import { isUtf8 } from 'node:buffer'
 import { formatGoDuration } from '../../protocol/etcd/duration.js'
@@ -21,7 +23,7 @@ interface KubernetesObject {
   readonly apiVersion: string
   readonly kind: string
   readonly object: Json
-  /** It has fields, or is of a kind, that only a newer table knows. */
+  /** Whether the object has fields, or is of a kind, that the bundled schema does not know. */
   readonly hasUnknown: boolean
 }
 
@@ -29,10 +31,16 @@ const magic = Buffer.from('k8s\0')
 
 const isProtobuf = (value: Uint8Array): boolean => magic.equals(value.subarray(0, magic.length))
 
-/** In a form that no other program uses: custom resources in JSON look like any JSON. */
+/**
+ * Returns whether `value` is in an encoding that only Kubernetes uses. Custom resources in JSON
+ * look like any other JSON and are not detected.
+ */
 export const isKubernetesObject = (value: Uint8Array): boolean => isProtobuf(value) || isCbor(value)
 
-/** What it is, without reading it. @throws RangeError when the bytes are damaged */
+/**
+ * Returns the apiVersion and kind, without decoding the rest of a protobuf object. Throws
+ * RangeError if the bytes are malformed.
+ */
 export function decodeKubernetesType(value: Uint8Array): { apiVersion: string; kind: string } {
   if (isCbor(value)) return describeCustomResource(decodeCbor(value))
   const type = splitFields(
@@ -41,7 +49,7 @@ export function decodeKubernetesType(value: Uint8Array): { apiVersion: string; k
   return { apiVersion: decodeString(type.get(1)), kind: decodeString(type.get(2)) }
 }
 
-/** @throws RangeError when the bytes are damaged */
+/** Decodes a stored object. Throws RangeError if the bytes are malformed. */
 export function decodeKubernetesObject(value: Uint8Array): KubernetesObject {
   if (isCbor(value)) return { ...describeCustomResource(decodeCbor(value)), hasUnknown: false }
   const envelope = splitFields(value.subarray(magic.length))
@@ -59,19 +67,19 @@ export function decodeKubernetesObject(value: Uint8Array): KubernetesObject {
   return { apiVersion, kind, object, hasUnknown: state.hasUnknown }
 }
 
-/** Of a custom resource, which says itself what it is. */
+/** Reads the apiVersion and kind of a custom resource from its own fields. */
 function describeCustomResource(object: Json): Omit<KubernetesObject, 'hasUnknown'> {
   const { apiVersion, kind } = (object ?? {}) as JsonObject
   return { apiVersion: String(apiVersion ?? ''), kind: String(kind ?? ''), object }
 }
 
-/** While one object is read. */
+/** The state of decoding one object. */
 interface DecodeState {
   depth: number
   hasUnknown: boolean
 }
 
-/** Of a kind that the table lacks. */
+/** Decodes an object whose kind is not in the schema. */
 function decodeUnknownKind(raw: Uint8Array, state: DecodeState): JsonObject {
   const rawFields = new Map(splitFields(raw))
   const metadata = rawFields.get(1)?.at(-1)
@@ -84,7 +92,7 @@ function decodeUnknownKind(raw: Uint8Array, state: DecodeState): JsonObject {
   return { metadata: decodeMessage(type, metadata.bytes, state), ...rest }
 }
 
-/** What the message has beside the fields of the schema. */
+/** Returns the fields of a message that the schema does not list. */
 function unknownFields(rawFields: RawFields, knownFields: readonly Field[]): JsonObject {
   const numbers = new Set(knownFields.map(({ number: fieldNumber }) => fieldNumber))
   const others = [...rawFields].filter(([fieldNumber]) => !numbers.has(fieldNumber))
@@ -96,14 +104,17 @@ function unknownFields(rawFields: RawFields, knownFields: readonly Field[]): Jso
   return { unknownFields: Object.fromEntries(entries) }
 }
 
-/** Texts as they are, all else as base64: nobody can tell a number from a message. */
+/**
+ * Returns text as it is and anything else in base64, because without a schema a number cannot be
+ * distinguished from a message.
+ */
 function formatRawValue(bytes: Uint8Array): Json {
   const buffer = Buffer.from(bytes)
   const isText = isUtf8(buffer) && !/\p{Cc}/u.test(buffer.toString())
   return isText ? buffer.toString() : { base64: buffer.toString('base64') }
 }
 
-/** A field's content: that of a message or text, or the bytes of a number. */
+/** The payload of a protobuf field: a nested message, a string, or the bytes of a number. */
 interface RawField {
   readonly bytes: Uint8Array
 }
@@ -112,7 +123,7 @@ type RawFields = ReadonlyMap<number, readonly RawField[]>
 
 const noBytes = new Uint8Array()
 
-/** Deeper nesting is refused, so that a crafted value cannot exhaust the stack. */
+/** Deeper nesting is rejected, so that a crafted value cannot overflow the stack. */
 const depthMax = 100
 
 function splitFields(bytes: Uint8Array): RawFields {
@@ -160,11 +171,14 @@ function decodeMessage(message: string, bytes: Uint8Array, state: DecodeState): 
   return sortedObject(entries)
 }
 
-/** By name, compared as bytes. fromEntries also takes a field that is called __proto__. */
+/**
+ * Builds an object whose fields are sorted bytewise by name. Object.fromEntries also handles a
+ * field named __proto__ safely.
+ */
 const sortedObject = (entries: readonly (readonly [name: string, value: Json])[]): JsonObject =>
   Object.fromEntries(entries.toSorted(([a], [b]) => Buffer.compare(Buffer.from(a), Buffer.from(b))))
 
-/** Undefined: the field is left out. */
+/** Returns the JSON value of a field, or undefined if the field is omitted. */
 function decodeField(
   field: Field,
   occurrences: readonly RawField[],
@@ -180,7 +194,7 @@ function decodeField(
   if (type === 'y' && last === undefined) return isOmittedEmpty ? undefined : null
   const value = decodeValue(type, last?.bytes ?? noBytes, state)
   if (isOmittedZero && value === null) return undefined
-  // Go leaves out what is empty, but no struct, which is what the other types are.
+  // Go's omitempty drops empty scalars and lists, but not structs, which all the other types are.
   const isEmpty = 'sbidyx'.includes(type) && isEmptyValue(value)
   return isEmpty && isOmittedEmpty && !isNullable ? undefined : value
 }
@@ -213,7 +227,7 @@ const decodersByType: Readonly<Record<string, (bytes: Uint8Array) => Json>> = {
   M: (bytes) => decodeTime(bytes, { withMicroseconds: true }),
   D: (bytes) =>
     formatGoDuration(BigInt(decodeInteger(splitFields(bytes).get(1)?.at(-1)?.bytes ?? noBytes))),
-  // What is stored is in the form that Kubernetes prints.
+  // A quantity is stored in the form in which Kubernetes prints it.
   Q: (bytes) => decodeString(splitFields(bytes).get(1)) || '0',
   I: (bytes) => {
     const rawFields = splitFields(bytes)
@@ -226,14 +240,17 @@ const decodersByType: Readonly<Record<string, (bytes: Uint8Array) => Json>> = {
   R: (bytes) => decodeEmbeddedJson(splitFields(bytes).get(1)),
 }
 
-/** A varint of 64 bits with a sign. */
+/** Decodes a signed 64-bit varint. */
 function decodeInteger(bytes: Uint8Array): number | bigint {
   const signed = readVarint64(bytes, 0, bytes.length)
   const asNumber = Number(signed)
   return Number.isSafeInteger(asNumber) ? asNumber : signed
 }
 
-/** Seconds and nanoseconds since 1970; nothing at all is the time that was never set. */
+/**
+ * Decodes seconds and nanoseconds since the Unix epoch. An empty message is an unset time, which
+ * becomes null.
+ */
 function decodeTime(bytes: Uint8Array, { withMicroseconds }: { withMicroseconds: boolean }): Json {
   if (bytes.length === 0) return null
   const rawFields = splitFields(bytes)
@@ -246,7 +263,7 @@ function decodeTime(bytes: Uint8Array, { withMicroseconds }: { withMicroseconds:
   return `${start}.${String(Math.trunc(nanoseconds / 1000)).padStart(6, '0')}Z`
 }
 
-/** JSON inside of an object. What is none is shown as base64. */
+/** Decodes JSON that is embedded in an object. Anything that is not JSON is returned in base64. */
 function decodeEmbeddedJson(rawFields: readonly RawField[] | undefined): Json {
   const bytes = rawFields?.at(-1)?.bytes
   if (bytes === undefined) return null

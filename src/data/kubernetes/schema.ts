@@ -1,29 +1,32 @@
-// schema.ts: the fields of the objects that Kubernetes stores, from the table in gen/. A line of it
-// is read when an object needs it:
+// This module looks up the protobuf fields of Kubernetes objects in a generated table. Each line of
+// the table describes one message, and is parsed lazily:
 //
 //     replicas 1 ?*i;template 3 17     field `replicas` has number 1; `template` is message 17
 //
-// Before the type: `?` left out when empty, `0` left out when zero, `*` may be null, `[` a list,
-// `{` a map with names. Types: a message by its number, and
+// A type may be preceded by modifiers: `?` omitted when empty, `0` omitted when zero, `*` nullable,
+// `[` a list, `{` a map with string keys. The type is the number of a message, or one of these
+// letters:
 //
-//     s string   b boolean   i whole number   d fraction   y bytes   x a list in its own message
-//     T time     M time with microseconds     D duration   Q quantity
-//     I number or string     F fields of a manager          R any object, as JSON
+//     s string   b boolean   i integer   d double   y bytes   x a list in a wrapper message
+//     T time     M time with microseconds           D duration   Q quantity
+//     I integer or string    F managed fields       R any object, as JSON
 import { kinds, messages } from './gen/schema.js'
 
 export interface Field {
-  /** Empty: its fields stand among those of the message around it. */
+  /** The JSON name, or empty if the field's own fields are inlined into the enclosing message. */
   readonly name: string
   readonly number: number
   readonly isOmittedEmpty: boolean
   readonly isOmittedZero: boolean
   readonly isNullable: boolean
   readonly container: 'list' | 'map' | undefined
-  /** A letter, or the number of a message. */
+  /** A type letter, or the number of a message. */
   readonly type: string
 }
 
-/** The number of the message that holds a kind, as the table has it. */
+/**
+ * Returns the number of the message for a kind, or undefined if the table does not have the kind.
+ */
 export function findMessage(apiVersion: string, kind: string): string | undefined {
   const line = kinds.split('\n').find((entry) => entry.startsWith(`${apiVersion} `))
   return line
@@ -35,6 +38,7 @@ export function findMessage(apiVersion: string, kind: string): string | undefine
 let lines: readonly string[] | undefined
 const fieldCache = new Map<string, readonly Field[]>()
 
+/** Returns the fields of the message with the given number. */
 export function messageFields(message: string): readonly Field[] {
   const cached = fieldCache.get(message)
   if (cached !== undefined) return cached

@@ -1,4 +1,5 @@
-// bucket.ts: the objects of one S3 bucket, at AWS or wherever else somebody speaks its protocol.
+// `Bucket` lists, reads, writes and deletes the objects in one S3 bucket, on AWS or on any
+// S3-compatible server.
 import { BucketError } from './errors.js'
 import {
   type BucketRequest,
@@ -13,44 +14,51 @@ import { markerHeader, Upload } from './upload.js'
 export interface StoredObject {
   readonly name: string
   readonly size: number
-  /** Of its content, as stat() tells it. */
+  /** The ETag of the content. Only `stat()` sets it. */
   readonly etag?: string | undefined
 }
 
-/** Every failure is a BucketError. */
+/** A client for one S3 bucket. Every method reports a failure as a `BucketError`. */
 export interface Bucket {
-  /** What a message calls it: s3://BUCKET */
+  /** The name to show in messages: `s3://BUCKET`. */
   readonly name: string
-  /** Those whose names begin so, up to the next slash, in byte order. */
+  /**
+   * Lists the objects whose names start with `prefix` and have no further slash, sorted by bytes.
+   */
   list(prefix: string): Promise<readonly StoredObject[]>
   stat(name: string): Promise<StoredObject | undefined>
   /**
-   * Bytes from `from` up to `to` or the end; fails with the code ENOENT when it is not there, and
-   * with ESTALE when its content is not the one of that tag any more.
+   * Reads the bytes from `from` up to `to` (exclusive) or the end of the object. Fails with the
+   * code ENOENT if the object does not exist, and with ESTALE if its ETag no longer matches `etag`.
    */
   read(name: string, from: number, to: number, etag?: string): Promise<Buffer>
-  /** With `isNew` it fails with the code EEXIST when there is such an object. */
+  /**
+   * Writes an object in one request. With `ifAbsent`, it fails with the code EEXIST if the object
+   * already exists.
+   */
   write(name: string, content: Uint8Array, options?: { ifAbsent?: boolean }): Promise<void>
-  /** For what is too large for one request, or not known as a whole yet. */
+  /**
+   * Creates a multipart upload, for content that is too large for one request or not yet complete.
+   */
   upload(name: string): Upload
-  /** What is not there is no error. */
+  /** Deletes objects. A missing object is not an error. */
   remove(names: readonly string[]): Promise<void>
-  /** Frees what was sent for uploads that nobody will finish: of the objects that list() has. */
+  /** Aborts the unfinished multipart uploads directly under `prefix`, which frees their parts. */
   abortUploads(prefix: string): Promise<void>
 }
 
-/** Nothing is asked before the first call. */
+/** Creates a client for `bucket`. No request is sent until a method is called. */
 export const openBucket = (bucket: string, settings: BucketSettings): Bucket =>
   new S3Bucket(bucket, settings)
 
-/** At a time; more would only wait for each other. */
+/** The maximum number of concurrent deletes. More would only queue. */
 const concurrentDeletesMax = 16
 
 class S3Bucket implements Bucket {
   readonly name: string
   readonly #bucket: string
   readonly #settings: BucketSettings
-  /** Tells our own objects from those of others. */
+  /** A random ID that distinguishes this client's objects from those of other writers. */
   readonly #writerId: string
 
   constructor(bucket: string, settings: BucketSettings) {
@@ -69,7 +77,7 @@ class S3Bucket implements Bucket {
         objects.push({ name: xmlField(entry, 'Key') ?? '', size: Number(xmlField(entry, 'Size')) })
       }
     }
-    // Not all servers keep to the order of bytes.
+    // Some servers do not return the listing in byte order.
     const sorted = objects.map((object) => ({ object, key: Buffer.from(object.name) }))
     return sorted.sort((a, b) => Buffer.compare(a.key, b.key)).map(({ object }) => object)
   }
@@ -94,7 +102,7 @@ class S3Bucket implements Bucket {
       throw new BucketError(`${this.name}/${name} does not exist`, { code: 'ENOENT' })
     }
     if (status === 416) return Buffer.alloc(0)
-    // Not all servers know ranges.
+    // Some servers ignore the Range header and return the whole object.
     return status === 200 ? body.subarray(from, to) : body
   }
 
@@ -109,11 +117,12 @@ class S3Bucket implements Bucket {
     const headers = { 'if-none-match': '*', [markerHeader]: marker }
     const { status } = await this.#send({ ...request, headers }, [200, 412])
     if (status === 200) return
-    // An earlier try may have been carried out, although no answer said so.
+    // An earlier attempt may have succeeded even though its response was lost.
     if (await this.hasMarker(name, marker)) return
     throw new BucketError(`${this.name}/${name} already exists`, { code: 'EEXIST' })
   }
 
+  /** Returns whether the object carries `marker`, which shows that this client wrote it. */
   async hasMarker(name: string, marker: string): Promise<boolean> {
     return (await this.#head(name)).headers.get(markerHeader) === marker
   }
@@ -139,7 +148,8 @@ class S3Bucket implements Bucket {
 
   async abortUploads(prefix: string): Promise<void> {
     const uploads: [name: string, uploadId: string][] = []
-    // Those of the whole bucket: MinIO takes a prefix for the whole name of an object.
+    // List the uploads of the whole bucket, because MinIO treats a prefix as a complete object
+    // name.
     const query = { uploads: '' }
     const cursorFields = { 'key-marker': 'NextKeyMarker', 'upload-id-marker': 'NextUploadIdMarker' }
     for await (const xml of this.#listPages({
@@ -160,7 +170,10 @@ class S3Bucket implements Bucket {
     }
   }
 
-  /** Of a listing. `next` says which fields of a page tell where the next one begins. */
+  /**
+   * Yields the XML pages of a listing. `cursorFields` maps each pagination parameter to the
+   * response field that holds its next value.
+   */
   async *#listPages({ query, cursorFields, permission }: ListingRequest): AsyncGenerator<string> {
     for (let cursor = {}; ; ) {
       const request = { method: 'GET', query: { ...query, ...cursor }, permission } as const
@@ -182,7 +195,8 @@ class S3Bucket implements Bucket {
       return await head()
     } catch (error) {
       if (error instanceof BucketError && error.isTransient) throw error
-      // Only the refusal of a GET has words. Credentials may have been renewed meanwhile.
+      // An error response to HEAD has no body, so send a GET to obtain the error details. If that
+      // succeeds, the credentials were renewed in the meantime.
       const headers = { range: 'bytes=0-0' }
       await this.#send({ ...request, method: 'GET', headers }, [200, 206, 404, 416])
       return head()

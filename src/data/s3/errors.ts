@@ -1,10 +1,14 @@
-// errors.ts: what a bucket refuses, for the person who set it up: what is wrong and what to do.
+// This module converts failed S3 responses into errors that explain to the operator what is wrong
+// and how to fix it.
 
-/** `code` is ENOENT, EEXIST or ENOSPC, as of files, or else the word of the server. */
+/**
+ * An S3 failure. `code` is a file system code such as ENOENT, EEXIST or ENOSPC where one applies,
+ * and otherwise the S3 error code.
+ */
 export class BucketError extends Error {
   override readonly name = 'BucketError'
   readonly code: string
-  /** The same request may succeed later, without anybody's doing. */
+  /** Whether the same request may succeed later without any intervention. */
   readonly isTransient: boolean
 
   constructor(
@@ -17,34 +21,42 @@ export class BucketError extends Error {
   }
 }
 
-/** The status of what did not come. */
+/** The pseudo HTTP status of a request that received no response. */
 export const noResponseStatus = 0
 
+/** The details of a failed S3 request, from which its error message is built. */
 export interface S3Failure {
-  /** What a message calls the bucket: s3://BUCKET */
+  /** The bucket name to show in messages: `s3://BUCKET`. */
   bucket: string
-  /** Where it was asked for. */
+  /** The host that the request was sent to. */
   host: string
   status: number
-  /** The server's word for it; empty when it sent none. */
+  /** The S3 error code, or empty if the server sent none. */
   code?: string
   message?: string
-  /** Where the bucket is, if the server says so, and where it was looked for. */
+  /**
+   * The bucket's actual region, if the server reported it. `requestedRegion` is the region that the
+   * request was signed for.
+   */
   region?: string | undefined
   requestedRegion: string
   accessKeyId: string
   hasRenewableCredentials?: boolean | undefined
-  /** The right that the request needs, such as `s3:PutObject`. */
+  /** The permission that the request needs, such as `s3:PutObject`. */
   permission: string
 }
 
-/** Of servers that have no room: AWS never says so, MinIO, Ceph and others do. */
+/**
+ * Returns whether the server is out of space. AWS never reports this, but MinIO, Ceph and others
+ * do.
+ */
 const isOutOfSpace = ({ status, code = '' }: S3Failure): boolean =>
   status === 507 || /StorageFull|QuotaExceeded|InsufficientStorage|EntityTooManyBytes/.test(code)
 
-/** They say nothing more than: later. */
+/** The HTTP statuses that only mean "try again later". */
 const transientStatuses = new Set([noResponseStatus, 408, 409, 425, 429, 500, 502, 503, 504])
 
+/** Builds the `BucketError` for a failed request. */
 export function toBucketError(failure: S3Failure): BucketError {
   const { bucket, host, status, code = '', message } = failure
   if (isOutOfSpace(failure)) return new BucketError(`${bucket} is full`, { code: 'ENOSPC' })
@@ -68,7 +80,7 @@ const wrongRegionMessage = ({ bucket, host, region, requestedRegion }: S3Failure
 const clockSkewMessage = ({ host }: S3Failure): string =>
   `the clock of this machine differs from that of ${host} by more than the server allows: set it`
 
-/** By the word of the server, or by the status where it sends none. */
+/** The error messages by S3 error code, or by HTTP status for responses without a code. */
 const messagesByCode: Readonly<Record<string, (failure: S3Failure) => string>> = {
   NoSuchBucket: ({ bucket, host }) =>
     `there is no bucket ${bucket} at ${host}: create it, or correct its name or --s3-endpoint`,

@@ -1,5 +1,6 @@
-// files.ts: what is in buckets, as files to read. s3://BUCKET/NAME is an object of exactly that
-// name, or else the folder of those whose names go on behind a slash.
+// `BucketFiles` exposes S3 objects through the `Files` interface, for reading only.
+// `s3://BUCKET/NAME` is the object with exactly that name or, if there is none, the folder of
+// objects whose names start with `NAME/`.
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import type { FileHandle, FileStat, Files } from '../../platform/files.js'
@@ -10,7 +11,7 @@ import { parseS3Location } from './location.js'
 import { ObjectFile } from './object-file.js'
 
 interface BucketFilesDeps {
-  /** Of this machine. */
+  /** The local file system, which holds the download cache. */
   readonly files: Files
   readonly random: Random
   bucket(name: string, endpoint?: string): Promise<Bucket>
@@ -23,7 +24,10 @@ interface OpenObject {
 
 export class BucketFiles implements Files {
   readonly #deps: BucketFilesDeps
-  /** By their names: some read the same file in two passes at once, and it is fetched once. */
+  /**
+   * The open objects by URL. Some callers read a file in two concurrent passes, and sharing the
+   * entry downloads it only once.
+   */
   readonly #openObjects = new Map<string, Promise<OpenObject>>()
 
   constructor(deps: BucketFilesDeps) {
@@ -63,7 +67,8 @@ export class BucketFiles implements Files {
     const { files, random } = this.#deps
     const cacheName = path.join(tmpdir(), `tsctl-object-${random.bytes(8).toString('hex')}`)
     const cache = await files.open(cacheName, 'create')
-    // Nobody else finds it, and it is gone with this process, whatever ends that.
+    // Unlink the cache file at once, so that no other process can open it and it disappears however
+    // this process exits.
     await files.remove(cacheName)
     const { size: sizeBytes, etag } = storedObject
     const read = (from: number, to: number): Promise<Buffer> => bucket.read(name, from, to, etag)
@@ -81,7 +86,7 @@ export class BucketFiles implements Files {
     const { bucket, name } = await this.#resolve(file)
     const folder = name === '' ? '' : `${name}/`
     const names = (await bucket.list(folder)).map((object) => object.name.slice(folder.length))
-    // Consoles make an object for the folder itself.
+    // S3 web consoles create a placeholder object for the folder itself.
     return names.filter((entryName) => entryName !== '')
   }
 

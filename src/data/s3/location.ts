@@ -1,36 +1,44 @@
-// place.ts: how people name what is in a bucket: s3://BUCKET/NAME, as AWS's own tools do. A name
-// that is handed on may say which server has it: s3://BUCKET/NAME?endpoint=http://10.0.0.7:9000.
+// This module parses S3 URLs of the form `s3://BUCKET/NAME`, as used by the AWS tools, and routes
+// file operations on them to S3. A URL that tsctl passes on may also name the server:
+// `s3://BUCKET/NAME?endpoint=http://10.0.0.7:9000`.
 import type { Files } from '../../platform/files.js'
 
 export interface S3Location {
   readonly bucket: string
-  /** Of an object, or of a folder without the slash at its end; empty: the whole bucket. */
+  /** The object name, or a folder name without the trailing slash. Empty for the whole bucket. */
   readonly name: string
   readonly endpoint: string | undefined
 }
 
-/** Buckets are no web addresses, although browsers show them as such. */
+/** Matches AWS web addresses, which users may copy from a browser in place of an `s3://` URL. */
 const awsWebUrlPattern =
   /^https?:\/\/[^/]*\b(amazonaws\.com|console\.aws\.amazon\.com)(\.cn)?(\/|$)/i
 
-/** Undefined: it is on this machine. Throws RangeError, with the reason for a person. */
+/**
+ * Parses an S3 URL, or returns undefined for a local path.
+ * @throws RangeError with a message for the user if the URL is invalid
+ */
 export function parseS3Location(text: string): S3Location | undefined {
   if (awsWebUrlPattern.test(text)) {
     throw new RangeError(`it is a web address: write s3://BUCKET/NAME, not ${text}`)
   }
-  // path.join() leaves one slash of two.
+  // Accept a single slash too, because `path.join()` collapses the two.
   const [, bucket, rest = ''] = /^s3:\/\/?([^/?]*)(.*)$/is.exec(text) ?? []
   if (bucket === undefined) return undefined
-  // What is behind an `@` belongs to the name, or is a moment.
+  // The endpoint ends at an `@`. What follows is part of the name, or a point in time of a backup.
   const [, endpoint] = /\?endpoint=(https?:\/\/[^@]+)/.exec(rest) ?? []
   const name = rest.replace(`?endpoint=${endpoint}`, '').replace(/^\/+|\/+$/g, '')
-  // Parts that are dots are lost on the way: an address with them means another one.
+  // Reject `.` and `..` segments, because URL normalization would make them refer to a different
+  // object.
   if (/^\w[\w.-]+$/.test(bucket) && !/(^|\/)\.\.?(\/|$)/.test(name))
     return { bucket, name, endpoint }
   throw new RangeError(`no bucket is named: write s3://BUCKET/NAME, not ${text}`)
 }
 
-/** `files`, and what is in buckets. Only who names one loads the code for them. */
+/**
+ * Wraps `files` so that `s3://` paths go to S3. The S3 code is loaded lazily, when the first such
+ * path is used.
+ */
 export function withBuckets(files: Files, loadBucketFiles: () => Promise<Files>): Files {
   const filesFor = async (file: string): Promise<Files> =>
     parseS3Location(file) === undefined ? files : loadBucketFiles()

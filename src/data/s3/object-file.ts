@@ -1,28 +1,28 @@
-// object-file.ts: an object as a file to read. A database is read in no order at all, and often as
-// a whole, so what has come once is kept in a temporary file: memory stays small, and no byte is
-// paid for twice. Only the blocks that somebody needs are fetched; who reads in order has the next
-// ones on their way.
+// `ObjectFile` provides random-access reads of an S3 object. A database file is read in no
+// particular order and often in full, so downloaded blocks are cached in a temporary file. This
+// keeps memory use low and avoids downloading any byte twice. Blocks are fetched on demand, with
+// read-ahead for sequential reads.
 import type { FileHandle } from '../../platform/files.js'
 
 interface ObjectFileDeps {
   readonly sizeBytes: number
-  /** Bytes from `from` up to `to`. */
+  /** Downloads the bytes from `from` up to `to` (exclusive). */
   read(from: number, to: number): Promise<Buffer>
-  /** The temporary file, which goes away when it is closed. */
+  /** The temporary cache file, which is deleted when it is closed. */
   readonly cache: FileHandle
 }
 
-/** A request takes as long as a megabyte. */
+/** The size of one download. The latency of a request costs as much as transferring about 1 MB. */
 export const blockSizeBytes = 2 * 1024 * 1024
 const readAheadBlocks = 3
-/** At a time. More would only take memory. */
+/** The maximum number of concurrent downloads. More would only use memory. */
 const concurrentDownloadsMax = 4
 
 export class ObjectFile implements Omit<FileHandle, 'write' | 'truncate'> {
   readonly #deps: ObjectFileDeps
-  /** By their numbers, from the time at which they are asked for. */
+  /** The pending and completed downloads, by block index. */
   readonly #blocks = new Map<number, Promise<void>>()
-  /** The last request of each. */
+  /** The last download in each queue. The downloads in one queue run sequentially. */
   readonly #queues: Promise<void>[] = Array.from({ length: concurrentDownloadsMax }, () =>
     Promise.resolve(),
   )
@@ -59,7 +59,8 @@ export class ObjectFile implements Omit<FileHandle, 'write' | 'truncate'> {
     const block = (this.#queues[queueIndex] ?? Promise.resolve()).then(() =>
       this.#fetch(blockIndex),
     )
-    // Whoever needs the block is told, and whoever needs it later tries again.
+    // A failure is reported to the current readers of the block. Forget the block so that a later
+    // read retries.
     this.#queues[queueIndex] = block.catch(() => void this.#blocks.delete(blockIndex))
     this.#blocks.set(blockIndex, block)
     return block

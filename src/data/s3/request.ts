@@ -1,5 +1,5 @@
-// request.ts: one request to a server of the S3 kind: signed, limited in time, and sent again with
-// growing pauses while the server is busy or cannot be reached.
+// This module sends one signed request to an S3 server, with a timeout. It retries with exponential
+// backoff while the server is busy or unreachable.
 import { pause, withJitter } from '../../connection/retry.js'
 import type { Clock } from '../../platform/clock.js'
 import type { Random } from '../../platform/random.js'
@@ -7,12 +7,18 @@ import { noResponseStatus, type S3Failure, toBucketError } from './errors.js'
 import { awsUriEncode, type Credentials, signedHeaders } from './signature.js'
 
 export interface BucketSettings {
-  /** Undefined: AWS itself. */
+  /** The URL of the S3 server, or undefined for AWS. */
   readonly endpoint?: string | undefined
   readonly region: string
-  /** Asked for with each request: some are only good for an hour. */
+  /**
+   * Returns the current credentials. It is called for every request, because some credentials
+   * expire after an hour.
+   */
   credentials(): Promise<Credentials>
-  /** Somebody writes them anew, so that a session that has ended is no reason to give up. */
+  /**
+   * Whether another program refreshes the credentials, in which case an expired session is a
+   * transient error.
+   */
   readonly hasRenewableCredentials?: boolean
   readonly clock: Clock
   readonly random: Random
@@ -20,12 +26,14 @@ export interface BucketSettings {
 
 export interface BucketRequest {
   readonly method: 'GET' | 'HEAD' | 'PUT' | 'POST' | 'DELETE'
-  /** Of the object; empty for the bucket itself. */
+  /** The object name, or empty for the bucket itself. */
   readonly name?: string
   readonly query?: Readonly<Record<string, string>>
   readonly headers?: Readonly<Record<string, string>>
   readonly body?: Uint8Array
-  /** What the user needs for it, such as `PutObject`. */
+  /**
+   * The S3 permission that the request needs, such as `PutObject`. It is used in error messages.
+   */
   readonly permission: string
 }
 
@@ -35,15 +43,21 @@ export interface BucketResponse {
   readonly body: Buffer
 }
 
-/** With pauses of 0.1 s, 0.3 s and so on, a server has 12 s to recover. */
+/** With backoffs of 0.1 s, 0.3 s and so on, the server has 12 s to recover. */
 const attemptsMax = 6
 const initialBackoffMs = 100
 const backoffFactor = 3
-/** For an answer to begin and end; longer by what the slowest useful line needs for the bytes. */
+/**
+ * The timeout for a complete response. It is extended by the time that the request body takes at
+ * `bytesPerMsMin`, the slowest usable link speed.
+ */
 const responseTimeoutMs = 20_000
 const bytesPerMsMin = 50
 
-/** Resolves with any answer that `expected` has. Throws BucketError. */
+/**
+ * Sends the request and resolves with the response if its status is in `expectedStatuses`.
+ * @throws BucketError
+ */
 export async function sendRequest(
   bucket: string,
   settings: BucketSettings,
@@ -59,7 +73,7 @@ export async function sendRequest(
     const isAboutObject = !/^(NoSuchBucket|ExpiredToken)$/.test(errorDetails?.code ?? '')
     if (expectedStatuses.includes(response.status) && isAboutObject) return response
     const { accessKeyId, sessionToken } = await settings.credentials()
-    // MinIO forgets the key of a session that has ended.
+    // MinIO reports an expired session as an unknown access key.
     const isSessionExpired =
       sessionToken !== undefined && errorDetails?.code === 'InvalidAccessKeyId'
     const error = toBucketError({
@@ -73,7 +87,8 @@ export async function sendRequest(
       ...(isSessionExpired && { code: 'ExpiredToken' }),
       hasRenewableCredentials: settings.hasRenewableCredentials,
     })
-    // For new credentials only a follower has the time to wait.
+    // Expired credentials are not retried here, because only the backup agent can wait long enough
+    // for new ones.
     if (error.code !== 'EAGAIN' || attempt === attemptsMax) throw error
     await pause(settings, withJitter(backoffMs, settings.random))
     backoffMs *= backoffFactor
@@ -96,7 +111,7 @@ async function sendOnce(
     method,
     headers: signedHeaders({ method, url, headers, body }, signing),
     body: method === 'GET' || method === 'HEAD' ? null : body,
-    // A signature is good for one place.
+    // Do not follow redirects, because the signature is valid for only one URL.
     redirect: 'manual',
     signal: AbortSignal.timeout(responseTimeoutMs + Math.ceil(body.length / bytesPerMsMin)),
   }
@@ -105,21 +120,24 @@ async function sendOnce(
     const { status } = response
     return { status, headers: response.headers, body: Buffer.from(await response.arrayBuffer()) }
   } catch (error) {
-    // fetch() itself says no more than that it failed.
+    // The message of a `fetch()` error is generic; the actual reason is in its cause.
     const { cause, message } = error as Error & { cause?: NodeJS.ErrnoException }
     const reason = cause?.message || cause?.code || message
     return { status: noResponseStatus, headers: new Headers(), body: Buffer.from(reason) }
   }
 }
 
-/** Without a slash at its end. Servers of one's own rarely have a host name for each bucket. */
+/**
+ * Returns the bucket's base URL without a trailing slash. Custom endpoints use path-style URLs,
+ * because self-hosted servers rarely have a host name per bucket.
+ */
 export function bucketBaseUrl(
   bucket: string,
   { endpoint, region }: Pick<BucketSettings, 'endpoint' | 'region'>,
 ): string {
   if (endpoint !== undefined) return `${endpoint.replace(/\/+$/, '')}/${bucket}`
   const host = `s3.${region}.amazonaws.com${region.startsWith('cn-') ? '.cn' : ''}`
-  // A certificate for *.HOST has no further dots.
+  // The wildcard certificate for *.HOST does not cover a bucket name that contains dots.
   return bucket.includes('.') ? `https://${host}/${bucket}` : `https://${bucket}.${host}`
 }
 
@@ -134,7 +152,7 @@ function parseErrorDetails({
   return { code, region, message: message ?? (status === noResponseStatus ? text : '') }
 }
 
-/** The content of the first element of that name, which has no others inside. */
+/** Returns the text of the first XML element called `name` that has no child elements. */
 export function xmlField(xml: string, name: string): string | undefined {
   const content = new RegExp(`<${name}(?: [^>]*)?>([^<]*)</${name}>`).exec(xml)?.[1]
   return content === undefined ? undefined : unescapeXml(content)

@@ -1,7 +1,9 @@
-// settings.ts: how to reach a bucket, as the tools of AWS are told: variables first, then the
-// profile in ~/.aws/credentials and ~/.aws/config. No server is asked for credentials.
+// This module loads the S3 endpoint, region and credentials in the same way as the AWS tools: from
+// environment variables first, then from the profile in ~/.aws/credentials and ~/.aws/config. It
+// never requests credentials from a server.
 //
-//     [profile backup]                 [backup] in the file credentials
+//     ~/.aws/config                    ~/.aws/credentials
+//     [profile backup]                 [backup]
 //     region = eu-west-1               aws_access_key_id = AKIA...
 //     endpoint_url = https://...       aws_secret_access_key = ...
 import path from 'node:path'
@@ -34,8 +36,8 @@ export async function loadBucketSettings(deps: SettingsDeps): Promise<BucketSett
     random,
     region: env.AWS_REGION || env.AWS_DEFAULT_REGION || fields.get('region') || 'us-east-1',
     hasRenewableCredentials: credentialsFromEnv(env) === undefined,
-    // Read again each time: what is only good for an hour is written anew by another tool. Half
-    // written files have none for a moment.
+    // Reread the files every time, because another tool may refresh short-lived credentials. Fall
+    // back to the last ones while a file is only partly written.
     credentials: async () => {
       lastCredentials =
         credentialsFromEnv(env) ??
@@ -79,7 +81,7 @@ function throwMissingCredentials(name: string): never {
   throw new BucketError(`no credentials for S3: ${profile}; ${hint}`, { code: 'EACCES' })
 }
 
-/** Of both files; the one with the credentials is stronger. */
+/** Reads the profile from both files. The credentials file takes precedence. */
 async function readProfile(deps: SettingsDeps): Promise<ProfileFields> {
   const { env } = deps
   const name = profileName(deps)
@@ -103,8 +105,8 @@ async function readOptionalFile(file: string, { files }: SettingsDeps): Promise<
 }
 
 /**
- * The fields of one section. `s3 =` with nothing behind it has fields of its own on the next lines,
- * further to the right: they are called `s3.endpoint_url` and the like.
+ * Parses the fields of the INI sections that `matchesSection` accepts. A key without a value, such
+ * as `s3 =`, starts a group of indented fields, which get names such as `s3.endpoint_url`.
  */
 export function parseIniSection(
   text: string,

@@ -1,4 +1,4 @@
-// signature.ts: signs a request to S3 (AWS Signature Version 4).
+// This module signs S3 requests with AWS Signature Version 4.
 import { createHash, createHmac } from 'node:crypto'
 
 export interface Credentials {
@@ -10,11 +10,14 @@ export interface Credentials {
 export interface SigningOptions {
   readonly region: string
   readonly credentials: Credentials
-  /** Milliseconds since 1970. */
+  /** The time of signing, in milliseconds since the Unix epoch. */
   readonly time: number
 }
 
-/** The headers to send. Path and query are signed as they stand: see strictly(). */
+/**
+ * Returns the headers to send, including the signature. The path and query are signed verbatim, so
+ * they must already be encoded with `awsUriEncode`.
+ */
 export function signedHeaders(
   request: { method: string; url: URL; headers: Record<string, string>; body: Uint8Array },
   { region, credentials, time }: SigningOptions,
@@ -60,7 +63,9 @@ export const sha256 = (content: string | Uint8Array): string =>
 const hmac = (key: string | Buffer, text: string): Buffer =>
   createHmac('sha256', key).update(text).digest()
 
-/** Only letters, digits and `-._~` stand for themselves. */
+/**
+ * Percent-encodes everything except letters, digits and `-._~`, as Signature Version 4 requires.
+ */
 export const awsUriEncode = (text: string): string =>
   encodeURIComponent(text).replace(/[!'()*]/g, (character) => {
     return `%${character.charCodeAt(0).toString(16).toUpperCase()}`

@@ -1,11 +1,18 @@
-// upload.ts: an object that is sent in parts, and appears when the last one has arrived.
+// `Upload` writes an S3 object with a multipart upload. The object becomes visible only when the
+// upload is complete.
 import { BucketError } from './errors.js'
 import { type BucketRequest, type BucketResponse, xmlField } from './request.js'
 
-/** S3 takes at most 10,000 parts of 5 MiB or more, some servers only equal ones: 80 GB. */
+/**
+ * S3 allows at most 10,000 parts of at least 5 MiB, and some servers require equal sizes. With this
+ * part size, an object can be up to 80 GB.
+ */
 const partSizeBytes = 8 * 1024 * 1024
 
-/** Tells what this process has written from what was there before. */
+/**
+ * The metadata header whose value distinguishes an object that this process wrote from one that
+ * already existed.
+ */
 export const markerHeader = 'x-amz-meta-writer'
 
 type SendRequest = (
@@ -14,25 +21,25 @@ type SendRequest = (
 ) => Promise<BucketResponse>
 
 interface UploadBucket {
-  /** For messages. */
+  /** The bucket name, for messages. */
   readonly name: string
   hasMarker(name: string, marker: string): Promise<boolean>
   write(name: string, content: Uint8Array): Promise<void>
 }
 
-/** Sends what is appended while more is awaited. Nobody else sees any of it before finish(). */
+/** Uploads data in parts as it is appended. Other clients see none of it before `finish()`. */
 export class Upload {
   readonly #bucket: UploadBucket
   readonly #name: string
   readonly #marker: string
   readonly #send: SendRequest
-  /** Undefined: nothing was sent. */
+  /** The multipart upload ID, or undefined until the first part is sent. */
   #uploadId: string | undefined
   readonly #etags: string[] = []
   #buffered: Uint8Array[] = []
   #bufferedBytes = 0
 
-  /** No other upload has that `mark`. */
+  /** `marker` must be unique to this upload. */
   constructor(
     bucket: UploadBucket,
     { name, marker }: { name: string; marker: string },
@@ -45,7 +52,7 @@ export class Upload {
   }
 
   async append(chunks: readonly Uint8Array[]): Promise<void> {
-    // Copies: what is handed over may be a buffer that is used again.
+    // Copy the data, because the caller may reuse its buffers.
     for (const chunk of chunks) this.#buffered.push(Buffer.from(chunk))
     for (const { length } of chunks) this.#bufferedBytes += length
     if (this.#bufferedBytes < partSizeBytes) return
@@ -58,7 +65,7 @@ export class Upload {
     this.#bufferedBytes = buffered.length - offset
   }
 
-  /** The object is there when this returns. */
+  /** Completes the upload. The object exists once this resolves. */
   async finish(): Promise<void> {
     const rest = Buffer.concat(this.#buffered)
     if (this.#uploadId === undefined) return this.#bucket.write(this.#name, rest)
@@ -70,9 +77,9 @@ export class Upload {
     const query = { uploadId: this.#uploadId }
     const request = { method: 'POST', query, body: Buffer.from(body) } as const
     const { status, body: responseBody } = await this.#sendForObject(request, [200, 400, 404])
-    // The first bytes of the answer go out before the server knows how it ends.
+    // S3 sends the status 200 before it knows the outcome, so the body can still contain an error.
     if (status === 200 && xmlField(responseBody.toString(), 'Code') === undefined) return
-    // An earlier try may have been carried out, although no answer said so.
+    // An earlier attempt may have succeeded even though its response was lost.
     if (await this.#bucket.hasMarker(this.#name, this.#marker)) return
     const objectUrl = `${this.#bucket.name}/${this.#name}`
     const problem = xmlField(responseBody.toString(), 'Message') ?? status

@@ -1,12 +1,14 @@
-// authors.ts: who wrote which revision, by the log of a stopped member: with authentication on,
-// each request there names its user. The log does not say which revision a request made, and some
-// made none: the user was not permitted (refusals.ts), or a condition did not hold. But requests
-// and revisions have one order, and a request can only have made one with just its keys and values:
+// This module works out which user wrote each revision, from the WAL of a stopped member. With
+// authentication enabled, each request in the WAL names its user. The WAL does not record which
+// revision a request created, and some requests created none, because permission was denied
+// (`findDeniedRequests`) or a comparison failed. But requests and revisions are in the same order,
+// and a request can only have created a revision whose keys and values it contains:
 //
-//     log          put a 1 (ann)   put a 2 (bob)   put a 2 (eve)   del b (ann)
+//     WAL          put a 1 (ann)   put a 2 (bob)   put a 2 (eve)   del b (ann)
 //     revisions    5: a = 1                        6: a = 2        7: b deleted
 //
-// From the end backwards 6 is eve's, from the beginning bob's: so both are told.
+// Matching backward attributes revision 6 to eve, and matching forward attributes it to bob, so
+// both are reported.
 
 import type { Files } from '../../platform/files.js'
 import { silentLog } from '../../platform/log.js'
@@ -22,15 +24,21 @@ import type { Records } from './records.js'
 import type { LoggedRequest } from './replay.js'
 
 interface Authors {
-  /** The first revision that the log tells of; undefined: none. */
+  /** The first revision that the WAL accounts for, or undefined if there is none. */
   readonly firstRevision: number | undefined
   /** Whether any request names a user. */
   readonly hasUsers: boolean
-  /** One of these; undefined: the log does not tell, or nobody had logged in. */
+  /**
+   * Returns the users who may have written `revision`, or undefined if the WAL does not cover it or
+   * the request had no user.
+   */
   of(revision: number): readonly string[] | undefined
 }
 
-/** Throws CorruptionError for a damaged log. */
+/**
+ * Reads the WAL in `dataDir` and matches its requests to the revisions in `records`. Throws
+ * CorruptionError if the WAL is damaged.
+ */
 export async function readAuthors(
   dataDir: string,
   records: Records,
@@ -97,7 +105,10 @@ interface RevisionChanges {
   readonly changes: { key: Buffer; value: Buffer | undefined; lease: bigint }[]
 }
 
-/** Each request makes one revision at most, so older ones are of requests that are gone. */
+/**
+ * Returns the changes of the last `count` revisions. A request creates at most one revision, so
+ * older ones come from requests that are no longer in the WAL.
+ */
 async function readLastRevisions(
   records: Records,
   count: number,
@@ -145,7 +156,8 @@ function matchAuthors(
   const latestWriteIndex = new Map<number, number>()
   let index = writes.length
   for (const revision of revisions.toReversed()) {
-    // Those that come later were made by requests behind this one.
+    // Each later revision needs a later request of its own, which limits how late this revision's
+    // request can be.
     index = Math.min(index, writes.length - (lastRevision - revision.main)) - 1
     while (index >= 0 && !isCandidate(writes[index], revision)) index--
     if (index < 0) break

@@ -1,5 +1,6 @@
-// together.ts: two passes over one file at the same time. When one fails the other is waited for,
-// so that nothing goes on behind the back of whoever started them.
+// `awaitBoth` waits for two concurrent operations, such as two passes over one file. Unlike
+// Promise.all, it waits for the other one even if one fails, so that nothing is still running when
+// the caller continues.
 export async function awaitBoth<A, B>(first: Promise<A>, second: Promise<B>): Promise<[A, B]> {
   await Promise.allSettled([first, second])
   return [await first, await second]

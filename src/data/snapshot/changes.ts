@@ -1,6 +1,7 @@
-// changes.ts: what happened to the keys of an interval, as a file still tells it, in order. Of the
-// time before the last compaction that is the latest put of each key that was left: what is older
-// may or may not be in the file, depending on how far the compaction has come.
+// This module reads the changes to the keys of an interval from MVCC records, in revision order.
+// For the time up to the last compaction, it reports only the latest put of each surviving key,
+// because older records may or may not still be in the file, depending on how far the compaction
+// got.
 import type { Change } from '../../protocol/etcd/key-value-view.js'
 import { type Interval, isInInterval } from './interval.js'
 import { keyAt, keyValueAt, type RecordBlock, revisionAt } from './key-bucket.js'
@@ -8,7 +9,7 @@ import { KeyTable } from './key-table.js'
 import type { KeySpan } from './record.js'
 import type { Records } from './records.js'
 
-/** Up to `revision`, which is included. */
+/** Yields the changes to `interval` up to and including `revision`. */
 export async function* readRecordChanges(
   records: Records,
   interval: Interval,
@@ -35,7 +36,10 @@ export async function* readRecordChanges(
   }
 }
 
-/** For each key, the number of the record that a compaction at the revision leaves; 0: none. */
+/**
+ * Returns, for each key, the ordinal of the record that a compaction at `revision` keeps, or 0 if
+ * it keeps none.
+ */
 async function findSurvivors(records: Records, interval: Interval, revision: number) {
   const survivors = new KeyTable((length) => new Uint32Array(length))
   if (revision < 0) return survivors
@@ -65,7 +69,7 @@ function* recordsInInterval(
   for (let index = 0; index < block.count; index++) {
     const { main, tombstone: isDeletion } = revisionAt(records, block, index)
     const key = keyAt(records, block, index)
-    // The marker of a raised revision has no bytes and is no key.
+    // The marker record of a bumped revision is empty and does not belong to a key.
     const isKey = block.valueStart(index) < block.valueEnd(index)
     if (isKey && isInInterval(block.bytes, key, interval)) yield { index, key, main, isDeletion }
   }

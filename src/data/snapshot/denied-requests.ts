@@ -1,7 +1,7 @@
-// refusals.ts: which requests in the log of a stopped member changed nothing, as their user was not
-// permitted to. The log has them all and does not say. What users may do is known as it was at the
-// end: whoever may not write a key there could not do it before either, unless something was taken
-// from somebody meanwhile. So what is older than that stays open.
+// This module finds the requests in a stopped member's WAL that had no effect because permission
+// was denied. The WAL contains them, but does not record their outcome. Only the final permissions
+// are known. A user who may not write a key at the end could not write it earlier either, unless a
+// permission was revoked in between, so requests before the last revocation are left undecided.
 
 import type { Files } from '../../platform/files.js'
 import { Permission_Type } from '../../protocol/etcd/gen/auth.js'
@@ -14,7 +14,10 @@ import { openSnapshot } from './key-bucket.js'
 import { findStoppedDatabase, readUnappliedRequests } from './member-records.js'
 import { type LoggedRequest, loadStateWithoutKeys } from './replay.js'
 
-/** Those that are surely refused; `requests` are all of the log, in its order. */
+/**
+ * Returns the requests that were certainly denied. `requests` must be all requests of the WAL, in
+ * order.
+ */
 export async function findDeniedRequests(
   requests: readonly LoggedRequest[],
   { dataDir, files }: { dataDir: string; files: Files },
@@ -34,7 +37,7 @@ async function readFinalAuthState(dataDir: string, files: Files): Promise<Applie
     files,
   ))
     if (isAuthRequest(request)) succeeds(() => applyRequest(state, request, index))
-  // It may have been switched off since.
+  // Authentication may have been disabled since the requests were made.
   state.auth.restore({ ...state.auth.records(), enabled: true })
   return state
 }
@@ -44,7 +47,7 @@ const isAuthRequest = (request: InternalRaftRequest): boolean =>
 
 function mayRevokePermission(request: InternalRaftRequest): boolean {
   const { auth_role_grant_permission: grant } = request
-  // A permission takes the place of the one that the role had on the same keys.
+  // A grant replaces the role's previous permission on the same keys, so it can reduce access.
   if (grant) return grant.perm?.permType !== Permission_Type.READWRITE
   const { auth_user_revoke_role, auth_role_revoke_permission } = request
   const { auth_user_delete, auth_role_delete } = request
@@ -53,7 +56,10 @@ function mayRevokePermission(request: InternalRaftRequest): boolean {
   )
 }
 
-/** Without a user: authentication was off. */
+/**
+ * Returns whether `state` denies the request. A request without a user was made while
+ * authentication was disabled.
+ */
 function isDenied(state: AppliedState, request: InternalRaftRequest): boolean {
   const user = request.header?.username ?? ''
   if (user === '') return false

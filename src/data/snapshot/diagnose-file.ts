@@ -1,18 +1,21 @@
-// unfit-file.ts: why a file is no snapshot, as far as its first bytes and its size tell.
+// This module explains why a file is not a usable snapshot, judging by its first bytes and its
+// size.
 import type { FileHandle } from '../../platform/files.js'
 import { hasDigest } from './digest.js'
 
 const gzipMagic = Buffer.of(0x1f, 0x8b)
 const zstdMagic = Buffer.of(0x28, 0xb5, 0x2f, 0xfd)
 
-/** Where the first page of a database says how large it is: page size, and count of pages. */
+/**
+ * The offsets of the magic number, page size and page count in the first page of a bbolt database.
+ */
 const magicOffset = 16
 const databaseMagic = 0xed0cdaed
 const pageSizeOffset = 24
 const pageCountOffset = 56
 const headerBytes = 64
 
-/** A line for a person where a part of a database is there. */
+/** Returns a message for the user if the file is a truncated database, and otherwise undefined. */
 export async function diagnoseTruncation(
   file: string,
   handle: FileHandle,
@@ -28,7 +31,10 @@ export async function diagnoseTruncation(
   return `${file} is cut off: ${sizeText}, and the rest cannot be made up; take another backup`
 }
 
-/** A line for a person; undefined: nothing is known. */
+/**
+ * Returns a message for the user about what is wrong with the file, or undefined if no problem is
+ * recognized.
+ */
 export async function diagnoseFile(file: string, handle: FileHandle): Promise<string | undefined> {
   const header = Buffer.alloc(headerBytes)
   await handle.read(header, 0)

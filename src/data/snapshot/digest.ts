@@ -1,5 +1,6 @@
-// digest.ts: the SHA-256 at the end of a snapshot file. It covers all bytes before it, and it is
-// there exactly when the size leaves 32 over a multiple of 512; a bare copy of a database has none.
+// This module handles the SHA-256 digest at the end of a snapshot file, which covers all bytes
+// before it. A file has a digest exactly if its size modulo 512 is 32; a plain copy of a database
+// has none.
 import { createHash } from 'node:crypto'
 import type { FileHandle, Files } from '../../platform/files.js'
 import { formatSystemError } from '../../platform/system-error.js'
@@ -13,18 +14,18 @@ const chunkBytes = 1024 * 1024
 export const hasDigest = (sizeBytes: number): boolean => sizeBytes % blockSize === digestSize
 
 export interface DigestResult {
-  /** SHA-256 of the content as it is. */
+  /** The SHA-256 of the actual content. */
   computed: Buffer
-  /** The digest that the file carries, or undefined when it has none. */
+  /** The digest stored in the file, or undefined if it has none. */
   stored: Buffer | undefined
-  /** Bytes that the digest covers. */
+  /** The number of bytes that the digest covers. */
   contentBytes: number
 }
 
-/** Starting a thread takes longer than hashing this much. */
+/** For a smaller file, starting a worker thread takes longer than hashing it. */
 const threadBytesMin = 32 * 1024 * 1024
 
-/** Reads the whole file once, in pieces. */
+/** Reads the whole file in chunks, and returns the computed and the stored digest. */
 export async function readDigest(
   handle: FileHandle,
   { signal }: { signal?: AbortSignal | undefined } = {},
@@ -52,7 +53,9 @@ async function hashInline(handle: FileHandle, sizeBytes: number, signal: AbortSi
   return hash.digest()
 }
 
-/** What is wrong with the digest that a file carries; undefined when it is right, or not there. */
+/**
+ * Returns an error message if the file's digest is wrong, or undefined if it is correct or absent.
+ */
 export async function digestProblem(
   file: string,
   { files }: { files: Files },
@@ -66,10 +69,12 @@ export async function digestProblem(
   return digestMismatchMessage(stored, computed)
 }
 
-/** Follows a stream whose last 32 bytes are the digest of all others. */
+/** Hashes a stream whose last 32 bytes are the digest of all bytes before them. */
 export class StreamingDigest {
   readonly #hash = createHash('sha256')
-  /** The last bytes seen, at most 32, which may be the digest. */
+  /**
+   * The last bytes received, at most 32. They are not hashed yet, because they may be the digest.
+   */
   #tail: Buffer = Buffer.alloc(0)
   sizeBytes = 0
 
@@ -87,13 +92,13 @@ export class StreamingDigest {
     this.#tail = joined.subarray(contentBytes)
   }
 
-  /** To be called once, at the end of the stream. */
+  /** Returns the computed and the stored digest. Call it once, at the end of the stream. */
   end(): { computed: Buffer; stored: Buffer | undefined } {
     const stored = hasDigest(this.sizeBytes) ? this.#tail : undefined
     return { computed: this.#hash.digest(), stored }
   }
 }
 
-/** `expected sha256 [99 202 …], got [122 192 …]`, as etcd's tools print it. */
+/** Formats a mismatch as etcd's tools do: `expected sha256 [99 202 …], got [122 192 …]`. */
 export const digestMismatchMessage = (stored: Uint8Array, computed: Uint8Array): string =>
   `expected sha256 [${[...stored].join(' ')}], got [${[...computed].join(' ')}]`

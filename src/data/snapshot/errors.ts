@@ -1,10 +1,12 @@
-// errors.ts: what goes wrong with snapshot files, in etcd's words. The cause, where there is one,
-// is the error of the system call.
+// This module defines the error class for operations on snapshot files. Its messages use etcd's
+// wording where etcd has one, and its `cause` is the system call error, if there was one.
 
-/** A snapshot cannot be saved, read or restored; the message is fit to be shown to a person. */
+/**
+ * A snapshot cannot be saved, read or restored. The message is suitable for showing to the user.
+ */
 export class SnapshotError extends Error {
   override readonly name = 'SnapshotError'
-  /** What helps, for a person. */
+  /** Advice for the user on how to fix the problem. */
   readonly hint: string | undefined
 
   constructor(

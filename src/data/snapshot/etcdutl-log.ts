@@ -1,16 +1,17 @@
-// tool-log.ts: the log of etcdutl. What it did stands there and nowhere else, so scripts search
-// standard error for its lines. Under other names the tool speaks to a person instead.
+// This module provides the log that the CLI writes when it is invoked as etcdutl. etcdutl reports
+// what it did only in its log, so scripts search standard error for those lines. Under any other
+// name, the CLI prints messages for an interactive user instead.
 import type { Clock } from '../../platform/clock.js'
 import { type Log, lineLog } from '../../platform/log.js'
 
 interface EtcdutlLogDeps {
   readonly program: string
   readonly clock: Clock
-  /** To standard error. */
+  /** Writes to standard error. */
   warn(text: string): void
 }
 
-/** Undefined under other names than etcdutl. */
+/** Returns the log, or undefined unless the program was invoked as etcdutl. */
 export function createEtcdutlLog(deps: EtcdutlLogDeps): Log | undefined {
   if (deps.program !== 'etcdutl') return undefined
   return lineLog('info', (line) => deps.warn(line), deps.clock.wall, 'console')

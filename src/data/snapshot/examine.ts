@@ -1,6 +1,6 @@
-// examine.ts: what the files of a stopped member, or a snapshot of a cluster, say about themselves:
-// whether they are sound, which version they are of, who the members are. Nothing is changed, not
-// even what a member would repair when it starts.
+// This module inspects a snapshot file or the data directory of a stopped member: whether the files
+// are intact, which etcd version they are from, and who the members are. It changes nothing, not
+// even damage that a member would repair at startup.
 
 import type { Files } from '../../platform/files.js'
 import { silentLog } from '../../platform/log.js'
@@ -18,21 +18,24 @@ import { type SnapshotReport, verifySnapshot } from './verify.js'
 import { applyConfChanges, membersAtSnapshot, type WalMember } from './wal-members.js'
 
 export interface Examination {
-  /** The snapshot, or the database of the member. */
+  /** The path of the snapshot, or of the member's database. */
   readonly file: string
   readonly report: SnapshotReport
-  /** Undefined: the database is too damaged to tell. */
+  /** Undefined if the database is too damaged to read. */
   readonly database: DatabaseInfo | undefined
-  /** Undefined for a snapshot, which has no log. */
+  /** Information about the WAL. Undefined for a snapshot, which has none. */
   readonly log: WalInfo | { readonly problem: string } | undefined
 }
 
 export interface DatabaseInfo {
-  /** Last entry of the log that it has; 0 for a snapshot that was restored. */
+  /**
+   * The consistent index: the last log entry applied to the database. It is 0 for a restored
+   * snapshot.
+   */
   readonly index: number
-  /** Such as 3.6.0; undefined up to etcd 3.5. */
+  /** The storage version, such as 3.6.0. Undefined for etcd 3.5 and earlier. */
   readonly storageVersion: string | undefined
-  /** Undefined up to etcd 3.4, and where none was agreed on yet. */
+  /** Undefined for etcd 3.4 and earlier, or if the members have not agreed on a version yet. */
   readonly clusterVersion: string | undefined
   readonly members: readonly schema.MemberRecord[]
 }
@@ -40,15 +43,21 @@ export interface DatabaseInfo {
 export interface WalInfo {
   readonly lastIndex: number
   readonly commit: number
-  /** A write was cut short; a member cuts it off when it starts. */
+  /** Whether the last write is incomplete. A member truncates it at startup. */
   readonly isTorn: boolean
-  /** By the log, as etcd up to 3.5 sees them; undefined where it does not tell. */
+  /**
+   * The members according to the WAL, as etcd 3.5 and earlier see them, or undefined if they cannot
+   * be determined.
+   */
   readonly members: ReadonlyMap<bigint, WalMember> | undefined
-  /** Requests of the v2 API that a start reads again. */
+  /** The number of v2 API requests that the member replays at startup. */
   readonly v2RequestCount: number
 }
 
-/** Throws SnapshotError for what is not a file of etcd, and for a member that runs. */
+/**
+ * Inspects a snapshot file or a data directory. Throws SnapshotError if `path` is not etcd data or
+ * the member is running.
+ */
 export async function examine(
   path: string,
   options: { files: Files; progress?: Progress },
@@ -101,7 +110,7 @@ async function readWalInfo(dataDir: string, consistentIndex = 0, files: Files): 
     lastIndex,
     commit: hardState.commit,
     isTorn: end.torn !== undefined,
-    // The database has not heard of later ones either.
+    // Ignore later entries, because the database has not applied them either.
     members:
       snapshotMembers &&
       applyConfChanges(

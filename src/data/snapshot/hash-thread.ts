@@ -1,12 +1,12 @@
-// hash-thread.ts: SHA-256 of a large file on a thread of its own, while this one looks into the
-// same file. The thread reads by itself: to hand it what was read here costs this one, which has
-// more to do, a tenth of its time.
+// This module computes the SHA-256 of a large file on a worker thread, while the main thread
+// processes the same file. The worker does its own reading, because passing it the data would cost
+// the busier main thread a tenth of its time.
 import { Worker } from 'node:worker_threads'
 
-/** Stays in the cache of a processor between the reading and the hashing. */
+/** A chunk of this size stays in the CPU cache between reading and hashing. */
 const chunkBytes = 256 * 1024
 
-/** The other side. It stands here as text, because the command is one file without others. */
+/** The worker's code. It is a string because the CLI is bundled into a single file. */
 const workerSource = `
 const { parentPort, workerData } = require('node:worker_threads')
 const { readSync } = require('node:fs')
@@ -23,8 +23,9 @@ parentPort.postMessage(hash.digest())
 `
 
 /**
- * Digest of the first `sizeBytes` of an open file, or of all of it when it is shorter. Rejects
- * with what a read threw, and with the reason of the signal. The thread has ended by then.
+ * Returns the digest of the first `sizeBytes` of an open file, or of the whole file if it is
+ * shorter. Rejects with a read error or with the signal's reason. The worker has exited by the time
+ * the promise settles.
  */
 export async function hashOnThread(
   descriptor: number,

@@ -1,9 +1,9 @@
-// hashkv.ts: the hash that HashKV gives for a running server, computed from a file. It covers the
-// history of all keys at a revision and nothing that differs between members, nor does it depend on
-// whether an accepted compaction has really removed anything yet.
+// This module computes from a file the hash that the HashKV RPC returns for a running server. The
+// hash covers the history of all keys up to a revision. It includes nothing that differs between
+// members, and does not depend on whether a scheduled compaction has removed anything yet.
 //
-// Records at or below the compaction count only when they are the latest of a living key. Who is
-// the latest is found in a first pass, which takes 17 to 26 bytes of memory a key.
+// A record at or below the compact revision counts only if it is the latest record of a live key. A
+// first pass finds those records, using 17 to 26 bytes of memory per key.
 
 import type { Files } from '../../platform/files.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
@@ -24,11 +24,14 @@ export interface SnapshotHashKv {
   hash: number
   /** The revision that was hashed. */
   hashRevision: number
-  /** -1 when nothing was ever compacted. */
+  /** The revision of the last compaction, or -1 if there was none. */
   compactRevision: number
 }
 
-/** `revision` 0: the current one. Throws EtcdError for a compacted or future revision. */
+/**
+ * Hashes the file at `revision`; 0 means the current one. Throws EtcdError for a compacted or
+ * future revision.
+ */
 export async function snapshotHashKv(
   file: string,
   options: { files: Files; revision?: number },
@@ -55,13 +58,13 @@ export async function snapshotHashKv(
 type RecordBlocks = Pick<Records, 'file' | 'blocks'>
 
 interface HashRange {
-  /** -1: nothing was compacted. */
+  /** The revision of the last compaction, or -1 if there was none. */
   compactRevision: number
-  /** Records above it do not count. */
+  /** Records above this revision are not hashed. */
   limit: number
 }
 
-/** The same of records wherever they are, as if they were compacted at that revision. */
+/** Hashes records from any storage, as if they had been compacted at `range.compactRevision`. */
 export async function hashRecords(
   records: RecordBlocks,
   range: HashRange,
@@ -71,7 +74,7 @@ export async function hashRecords(
   let lastRevision = firstRevision
   let ordinal = 0
   for await (const leaf of records.blocks()) {
-    // Neighbours in the page that both count are hashed as one piece.
+    // Adjacent records in a page that both count are hashed in one call.
     let [start, end] = [0, 0]
     for (let index = 0; index < leaf.count; index++) {
       ordinal++
@@ -97,7 +100,10 @@ export async function hashRecords(
   }
 }
 
-/** What a compaction at the limit would keep; if nothing, what the one that was made kept. */
+/**
+ * Returns the records that a compaction at `limit` would keep or, if there are none, those that the
+ * actual compaction kept.
+ */
 async function findSurvivors(
   records: RecordBlocks,
   range: HashRange,
@@ -108,10 +114,13 @@ async function findSurvivors(
   return findLatestRecords(records, { compactRevision, limit: compactRevision })
 }
 
-/** For each key, which record counted from 1 is its latest; 0 when that is a deletion. */
+/**
+ * Returns, for each key, the 1-based ordinal of its latest record, or 0 if that record is a
+ * deletion.
+ */
 async function findLatestRecords(records: RecordBlocks, { compactRevision, limit }: HashRange) {
   const latest = new KeyTable((length) => new Uint32Array(length))
-  // Nothing is left out, so nobody will ask.
+  // Without a compaction every record counts, so the table is never consulted.
   if (compactRevision < 0) return latest
   let ordinal = 0
   for await (const leaf of records.blocks()) {

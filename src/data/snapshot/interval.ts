@@ -1,17 +1,21 @@
-// interval.ts: the keys from one on and up to another, which is not included.
+// An `Interval` is a half-open range of keys: it includes `from` and excludes `end`.
 import type { KeySpan } from './record.js'
 
-/** Without an end: up to the last key. */
+/** If `end` is undefined, the interval has no upper bound. */
 export interface Interval {
   readonly from: Buffer
   readonly end: Buffer | undefined
 }
 
+/** Returns whether the key at the span `key` of `bytes` lies in the interval. */
 export const isInInterval = (bytes: Buffer, key: KeySpan, { from, end }: Interval): boolean =>
   compareToBound(bytes, key, from) >= 0 &&
   (end === undefined || compareToBound(bytes, key, end) < 0)
 
-/** Below 0: the key comes before the bound. A call into native code takes longer than most keys. */
+/**
+ * Returns a negative number if the key sorts before `bound`. It compares in JavaScript, because for
+ * most keys a call into native code takes longer.
+ */
 function compareToBound(bytes: Buffer, { start, end }: KeySpan, bound: Buffer): number {
   const commonLength = Math.min(end - start, bound.length)
   for (let at = 0; at < commonLength; at++) {

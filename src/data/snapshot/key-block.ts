@@ -1,11 +1,11 @@
-// key-block.ts: some keys in order, each as its last record says and without its value, in one
-// buffer that can be kept in a file:
+// A key block is a sorted list of keys in one buffer, which can be stored in a file. Each entry
+// describes the latest record of a key, without its value:
 //
-//     size:i32  valueSize:u32  place:u48  sum:u32  restSize:u32  rest          again and again
+//     size:i32  valueSize:u32  offset:u48  crc:u32  restSize:u32  rest          (repeated)
 //
-// The rest is the KeyValue without its value. The size is that of the whole record, below 0 for a
-// deletion; the place is where the record stands, and the sum is its CRC. Bit 31 of the size of
-// the value is set if the key has older records. Numbers are little-endian.
+// `rest` is the encoded KeyValue without its value. `size` is the size of the whole record, negated
+// for a deletion. `offset` is the position of the record, and `crc` is its checksum. Bit 31 of
+// `valueSize` is set if the key has older records. Numbers are little-endian.
 import { KeyValueView } from '../../protocol/etcd/key-value-view.js'
 import { readVarint, varintEnd } from '../../protocol/etcd/varint.js'
 import type { Interval } from './interval.js'
@@ -14,6 +14,7 @@ import type { KeyEntry } from './key-window.js'
 const headerSize = 22
 const hasHistoryBit = 0x8000_0000
 
+/** Encodes sorted entries as a key block. */
 export function encodeKeyBlock(entries: readonly KeyEntry[]): Buffer {
   const bytes = Buffer.allocUnsafeSlow(
     entries.reduce((sum, { pair: { from, to } }) => sum + headerSize + to - from, 0),
@@ -30,14 +31,14 @@ export function encodeKeyBlock(entries: readonly KeyEntry[]): Buffer {
   return bytes
 }
 
-/** Stands at one of the keys of a block. */
+/** A cursor over the entries of a key block. */
 export class KeyBlock {
   readonly bytes: Buffer
-  /** Of the key that it stands at. */
+  /** The position of the current key in `bytes`. */
   keyStart = 0
   keyEnd = 0
   readonly #starts: readonly number[]
-  /** Added to each place. */
+  /** The amount that is added to each record offset. */
   readonly #baseOffset: number
   #index = 0
   #endIndex = 0
@@ -48,19 +49,19 @@ export class KeyBlock {
     this.#starts = starts
   }
 
-  /** The same keys for somebody else, who may stand at another one. */
+  /** Returns an independent cursor over the same entries. */
   clone(): KeyBlock {
     return new KeyBlock(this.bytes, this.#baseOffset, this.#starts)
   }
 
-  /** Goes to the first key of the interval. False: there is none. */
+  /** Moves to the first key of the interval. Returns false if there is none. */
   seek({ from, end }: Interval): boolean {
     this.#endIndex = end === undefined ? this.#starts.length : this.#indexOf(end)
     this.#index = this.#indexOf(from) - 1
     return this.next()
   }
 
-  /** Goes to the next key of the interval. False: there is none. */
+  /** Moves to the next key of the interval. Returns false if there is none. */
   next(): boolean {
     if (++this.#index >= this.#endIndex) return false
     this.#loadKey(this.#index)
@@ -79,7 +80,7 @@ export class KeyBlock {
     return this.bytes.readUInt32LE(this.#start + 4) >= hasHistoryBit
   }
 
-  /** Of the record. */
+  /** The size of the whole record. */
   get size(): number {
     return Math.abs(this.bytes.readInt32LE(this.#start))
   }
@@ -88,12 +89,12 @@ export class KeyBlock {
     return crcAt(this.bytes, this.#start)
   }
 
-  /** Of what copyTo() writes. */
+  /** The number of bytes that `copyTo` writes. */
   get entrySize(): number {
     return headerSize + this.bytes.readUInt32LE(this.#start + 18)
   }
 
-  /** Writes the key and what belongs to it, as an entry of another block. Returns its end. */
+  /** Copies the current entry into another block at `to`, and returns the offset after it. */
   copyTo(target: Buffer, to: number): number {
     const { bytes, entrySize } = this
     const start = this.#start
@@ -123,7 +124,10 @@ export class KeyBlock {
     })
   }
 
-  /** Those that are wanted. The others share one object, which becomes the next pair. */
+  /**
+   * Returns the key-values that pass `isWanted`. The object of a rejected one is reused for the
+   * next.
+   */
   pairs(isWanted: (kv: KeyValueView) => boolean = () => true): KeyValueView[] {
     const { bytes } = this
     const kvs: KeyValueView[] = []
@@ -153,7 +157,7 @@ export class KeyBlock {
     this.keyEnd = this.keyStart + (isShort ? size : readVarint(bytes, sizeFrom, this.keyStart))
   }
 
-  /** How many keys come before this one. */
+  /** Returns the number of keys that sort before `key`. */
   #indexOf(key: Buffer): number {
     let [low, high] = [0, this.count]
     while (low < high) {

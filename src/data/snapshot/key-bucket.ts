@@ -1,5 +1,6 @@
-// history.ts: the `key` bucket of a snapshot file as the history it is: every change of every key
-// in the order of revisions, down to the compaction. Records are read in place.
+// This module opens a snapshot file and decodes the records of its `key` bucket. That bucket holds
+// the MVCC history: every change to every key since the last compaction, in revision order. Records
+// are read in place, without copying.
 
 import type { Files } from '../../platform/files.js'
 import { formatSystemError } from '../../platform/system-error.js'
@@ -9,16 +10,16 @@ import { decodeRevision, metaKey, type RevisionKey } from '../../storage/schema.
 import { SnapshotError } from './errors.js'
 import { findUserKey, type KeySpan } from './record.js'
 
-/** The revision of a store to which nothing was ever written. */
+/** The revision of a store that has never been written to. */
 export const firstRevision = 1
 
-/** Records side by side, as they stand in a leaf of the `key` bucket. */
+/** Consecutive records, laid out as in a leaf page of the `key` bucket. */
 export type RecordBlock = Pick<
   Leaf,
   'count' | 'bytes' | 'keyStart' | 'valueStart' | 'valueEnd' | 'offset'
 >
 
-/** What an error names. */
+/** Provides the file name for error messages. */
 type NamedFile = Pick<Database, 'file'>
 
 export async function openSnapshot(
@@ -33,7 +34,10 @@ export async function openSnapshot(
   })
 }
 
-/** -1: never. A compaction counts once it is scheduled: a server that starts resumes it. */
+/**
+ * Returns the compact revision, or -1 if there was no compaction. A scheduled compaction counts,
+ * because a server resumes it at startup.
+ */
 export async function readCompactRevision(database: Database): Promise<number> {
   let revision = -1
   for (const key of [metaKey.scheduledCompactRevision, metaKey.finishedCompactRevision]) {
@@ -50,7 +54,7 @@ export function revisionAt(database: NamedFile, leaf: RecordBlock, index: number
   return revision
 }
 
-/** Where in the bytes of the leaf the user key stands. */
+/** Returns the position of the record's user key within the bytes of `leaf`. */
 export function keyAt(database: NamedFile, leaf: RecordBlock, index: number): KeySpan {
   const key = findUserKey(leaf.bytes, leaf.valueStart(index), leaf.valueEnd(index))
   if (key === undefined) throw undecodableRecordError(database, leaf, index)
@@ -65,6 +69,7 @@ export function keyValueAt(database: NamedFile, leaf: RecordBlock, index: number
   }
 }
 
+/** Returns the error for a record that cannot be decoded. */
 export function undecodableRecordError(
   database: NamedFile,
   leaf: RecordBlock,

@@ -1,7 +1,7 @@
-// key-reader.ts: the keys of a file in order, as they were at one revision, with or without their
-// values. Keys are sorted in a window (key-window.ts), which answers until a key behind it is asked
-// for; values are read from the file a few megabytes at a time. Of a backup, most keys are in order
-// already (newest.ts), and the window has only the newest ones.
+// `KeyReader` reads the keys of a file in key order as of one revision, with or without their
+// values. It sorts the keys in a `KeyWindow`, which serves all reads until a key outside it is
+// requested. Values are read from the file a few megabytes at a time. In a backup most keys are
+// already in sorted lists (see `mergeKeyLists`), and the window holds only the newest ones.
 import { KeyValueView } from '../../protocol/etcd/key-value-view.js'
 import { crc32c } from '../../storage/crc32c.js'
 import { decodeRevision } from '../../storage/schema.js'
@@ -13,34 +13,37 @@ import { BrokenListError, mergeKeyLists } from './merge-key-lists.js'
 import { findUserKey } from './record.js'
 import { checkRecord, type Records, type SortedRecords } from './records.js'
 
-/** A million keys of a usual length, and their records. */
+/** These limits allow for a million keys of typical length and their records. */
 const defaultWindowOptions: WindowOptions = { bytesMax: 80 * 1024 * 1024, recordsMax: 1_250_000 }
 
-/** Revision, key and record heads in the file. */
+/** The minimum size of a record in the file: its revision, key and headers. */
 const recordBytesMin = 40
 
 const batchMax = 1024
-/** Of the values in a batch, unless one value is larger. */
+/** The maximum size of the values in a batch. A single value may be larger. */
 const batchBytes = 2 * 1024 * 1024
-/** Bytes between two records that are read along rather than asked around. */
+/** Two records that are at most this far apart are fetched with one read. */
 const gapBytesMax = 16 * 1024
 
 const allKeys: Interval = { from: Buffer.alloc(0), end: undefined }
 
-/** What a key takes, in bytes. Of a key whose past is not known, its Pair says as much. */
+/**
+ * The space that a key uses, in bytes. If its history is unknown, the key-value itself can serve as
+ * its `KeyUsage`.
+ */
 export interface KeyUsage {
   readonly key: Buffer
-  /** Of key and value. */
+  /** The size of the key and its value. */
   readonly sizeBytes: number
-  /** Only its past is left. */
+  /** Whether the key was deleted, so that only its history remains. */
   readonly isDeleted?: boolean
-  /** Of all older records and of its deletion. */
+  /** The size of all older records of the key, and of its tombstone. */
   readonly pastBytes?: number
 }
 
 interface KeyReadOptions {
   withValues: boolean
-  /** As in ReadOptions of a source. */
+  /** See `ReadOptions.isWanted`. */
   isWanted?: ((kv: KeyValueView) => boolean) | undefined
 }
 
@@ -50,7 +53,7 @@ export class KeyReader {
   readonly #options: WindowOptions
   #window: KeyWindow | undefined
   #hasLookedUp = false
-  /** Asked for once; undefined: all keys are sorted here. */
+  /** The presorted lists, loaded once. If it resolves to undefined, all keys are sorted here. */
   #sorted: Promise<SortedRecords | undefined> | undefined
 
   constructor(records: Records, revision: number, options: WindowOptions = defaultWindowOptions) {
@@ -77,7 +80,10 @@ export class KeyReader {
     }
   }
 
-  /** The keys that there are, from the lists that are in order, or from windows. */
+  /**
+   * Yields the live keys of the interval, from the presorted lists if there are any, and otherwise
+   * from windows.
+   */
   async *#liveKeys({ from, end }: Interval): AsyncGenerator<KeyBlock | readonly KeyEntry[]> {
     const sorted = await this.#sortedRecords()
     let next = from
@@ -91,7 +97,7 @@ export class KeyReader {
         return
       } catch (error) {
         if (!(error instanceof BrokenListError)) throw error
-        // The records themselves say the same.
+        // Fall back to the records themselves, which hold the same information.
         this.#sorted = Promise.resolve(undefined)
         this.#window = undefined
       }
@@ -99,12 +105,13 @@ export class KeyReader {
     yield* this.#batches({ from: next, end })
   }
 
-  /** Of the windows; never an empty one. */
+  /** Yields the entries of the interval from windows, in non-empty batches. */
   async *#batches(interval: Interval): AsyncGenerator<readonly KeyEntry[], void, undefined> {
     for await (const { window, first, last } of this.#windows(interval)) {
       for (let at = first; at < last; at += batchMax) {
         const batch = window.slice(at, Math.min(at + batchMax, last))
-        // Of a key that was often made anew, more records than that may be outdated.
+        // A batch can be empty: a key that was often recreated may have more than `batchMax`
+        // superseded records.
         if (batch.length > 0) yield batch
       }
     }
@@ -114,7 +121,7 @@ export class KeyReader {
     for await (const batch of this.#batches(interval)) yield new KeyBlock(encodeKeyBlock(batch))
   }
 
-  /** Of the newest revision only. */
+  /** Returns the presorted lists, which are valid only for the newest revision. */
   #sortedRecords(): Promise<SortedRecords | undefined> {
     const { sorted, lastRevision } = this.#records
     const isNewest = this.#revision >= lastRevision && this.#options.keepsDeleted !== true
@@ -122,7 +129,7 @@ export class KeyReader {
     return this.#sorted
   }
 
-  /** What stands in the file of each key, of deleted ones, too. */
+  /** Yields the space that each key uses in the file, including deleted keys. */
   async *usage(interval: Interval): AsyncGenerator<readonly KeyUsage[], void, undefined> {
     const options = { ...this.#options, keepsDeleted: true }
     const reader = new KeyReader(this.#records, this.#revision, options)
@@ -147,9 +154,10 @@ export class KeyReader {
     return count
   }
 
-  /** With its value. */
+  /** Returns the key-value of `key` with its value, or undefined if the key does not exist. */
   async get(key: Buffer): Promise<KeyValueView | undefined> {
-    // Whoever asks for a second key will ask for more, and one reading is enough for all.
+    // A second lookup suggests that more will follow, so load an open-ended window: one pass then
+    // serves them all.
     if (this.#hasLookedUp) await this.#windowAt(key, undefined)
     this.#hasLookedUp = true
     const interval = { from: key, end: keyAfter(key) }
@@ -157,7 +165,10 @@ export class KeyReader {
     return undefined
   }
 
-  /** The windows that hold the interval, and which of their keys lie in it. */
+  /**
+   * Yields the windows that cover the interval, each with the index range of its keys that lie in
+   * it.
+   */
   async *#windows({ from, end }: Interval) {
     if (end !== undefined && Buffer.compare(from, end) >= 0) return
     for (let next: Buffer | undefined = from; next !== undefined; ) {
@@ -171,10 +182,11 @@ export class KeyReader {
 
   async #windowAt(from: Buffer, end: Buffer | undefined): Promise<KeyWindow> {
     if (this.#window?.contains(from)) return this.#window
-    // Its memory is free before the next one takes as much.
+    // Release the old window before allocating the next one.
     this.#window = undefined
     const sorted = await this.#sortedRecords()
-    // What is left is little, and the next question may be about another key.
+    // With presorted lists few records remain, so load them all: the next request may be for
+    // another key.
     let window = await this.#loadWindow(sorted === undefined ? { from, end } : allKeys, sorted)
     if (!window.contains(from)) window = await this.#loadWindow({ from, end }, sorted)
     this.#window = window
@@ -183,7 +195,7 @@ export class KeyReader {
 
   async #loadWindow(interval: Interval, sorted: SortedRecords | undefined): Promise<KeyWindow> {
     const records = this.#records
-    // A deletion counts for what is in order already, too.
+    // Keep deletions, because they also hide keys in the presorted lists.
     const options = sorted === undefined ? this.#options : { ...this.#options, keepsDeleted: true }
     const window = new KeyWindow(interval, limitToFileSize(options, records))
     for await (const block of sorted?.rest() ?? records.blocks()) {
@@ -192,7 +204,7 @@ export class KeyReader {
     return window
   }
 
-  /** The same pairs with their values, in the same order. */
+  /** Reads the values of `entries` from the file, and returns the key-values in the same order. */
   async #readValues(entries: readonly KeyEntry[]): Promise<KeyValueView[]> {
     const sorted = await this.#sortedRecords()
     const kvs = new Map<KeyEntry, KeyValueView>()
@@ -217,12 +229,12 @@ export class KeyReader {
 
 interface AddBlockOptions {
   records: Pick<Records, 'file'>
-  /** The last one that is wanted. */
+  /** The last revision to include. */
   revision: number
   withSums?: boolean
 }
 
-/** False: the block has later revisions than the one that is wanted. */
+/** Adds the records of `block` to `window`. Returns false on reaching a record after `revision`. */
 export function addBlockToWindow(
   window: KeyWindow,
   block: RecordBlock,
@@ -238,7 +250,7 @@ export function addBlockToWindow(
     if (revision === undefined || key === undefined)
       throw undecodableRecordError(records, block, at)
     if (revision.main > last) return false
-    // The marker of a raised revision has no bytes and is no key.
+    // The marker record of a bumped revision is empty and does not belong to a key.
     if (start === end) continue
     const offset = block.offset(at) + start - keyStart
     const crc = withSums ? crc32c(bytes.subarray(start, end)) : 0
@@ -259,7 +271,7 @@ const applyFilter = (
 
 const keyAfter = (key: Buffer): Buffer => Buffer.concat([key, Buffer.of(0)])
 
-/** A small file has no more than it can hold. */
+/** Reduces the window limits to what a file of this size can contain. */
 const limitToFileSize = (options: WindowOptions, { sizeBytes }: Records): WindowOptions => ({
   ...options,
   bytesMax: Math.min(options.bytesMax, sizeBytes),
@@ -279,7 +291,7 @@ const recordEnd = (entry: KeyEntry | undefined): number =>
 const isNear = (entry: KeyEntry | undefined, next: KeyEntry | undefined): boolean =>
   next !== undefined && next.offset - recordEnd(entry) <= gapBytesMax
 
-/** Parts whose values fit into memory together. */
+/** Splits `batch` into parts whose values fit in memory together. */
 function* splitBySize(batch: readonly KeyEntry[]): Generator<readonly KeyEntry[], void, undefined> {
   let from = 0
   let size = 0

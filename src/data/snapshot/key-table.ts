@@ -1,32 +1,32 @@
-// key-table.ts: a number for each user key, for passes over snapshots with more keys than should be
-// kept in memory. A key is known by 64 bits of hash: with a load of 47 to 70 % that is 13 to 26
-// bytes a key, whatever its length, once there are 700,000. Among ten million keys the chance that
-// any two are taken for one is about 1 in 400,000.
+// `KeyTable` maps user keys to numbers, for passes over snapshots with too many keys to keep in
+// memory. It stores only a 64-bit hash of each key. At a load factor of 47 to 70%, that takes 13 to
+// 26 bytes per key, whatever its length, once there are 700,000 keys. With ten million keys, the
+// probability of any collision is about 1 in 400,000.
 import assert from 'node:assert'
 
 const slotsMin = 1024
 const loadMax = 0.7
 const growthFactor = 1.5
-/** Below some 10 MB a table grows faster: each time all keys are moved. */
+/** Below about 10 MB the table grows by a larger factor, because every resize moves all keys. */
 const smallTableSlots = 1024 * 1024
 const smallGrowthFactor = 4
 
 export class KeyTable<T extends Uint8Array | Uint32Array> {
   readonly #allocate: (length: number) => T
   #values: T
-  /** Two halves of the hash, side by side; both 0: an empty slot. */
+  /** The two halves of each slot's hash, side by side. A slot is empty if both are 0. */
   #hashes = new Uint32Array(2 * slotsMin)
   #slotCount = slotsMin
   #count = 0
   readonly #hash = new KeyHash()
 
-  /** `make` says how large the numbers can be. */
+  /** `allocate` creates the array for the values, and so determines how large they can be. */
   constructor(allocate: (length: number) => T) {
     this.#allocate = allocate
     this.#values = allocate(slotsMin)
   }
 
-  /** Sets the number of the key that stands in `bytes` from `start` to `end`. */
+  /** Sets the value for the key that is stored in `bytes` from `start` to `end`. */
   set(bytes: Uint8Array, start: number, end: number, value: number): void {
     if (this.#count >= this.#slotCount * loadMax) this.#grow()
     this.#hash.compute(bytes, start, end)
@@ -41,7 +41,7 @@ export class KeyTable<T extends Uint8Array | Uint32Array> {
     return this.#isEmpty(slot) ? undefined : this.#values[slot]
   }
 
-  /** How many keys have a number other than 0. */
+  /** Returns the number of keys whose value is not 0. */
   countNonZero(): number {
     let count = 0
     for (const value of this.#values) if (value !== 0) count++
@@ -59,7 +59,7 @@ export class KeyTable<T extends Uint8Array | Uint32Array> {
     return this.#hashes[2 * slot] === 0 && this.#hashes[2 * slot + 1] === 0
   }
 
-  /** The slot of the current hash, or the empty one where it belongs. */
+  /** Returns the slot of the current hash, or the empty slot where it belongs. */
   #findSlot(): number {
     const [hashes, slotCount] = [this.#hashes, this.#slotCount]
     const { high, low } = this.#hash
@@ -94,12 +94,14 @@ export class KeyTable<T extends Uint8Array | Uint32Array> {
   }
 }
 
-/** 64 bits of the key that was taken last; never all 0. */
+/** The 64-bit hash of the key last passed to `compute`. It is never 0. */
 export class KeyHash {
   high = 0
   low = 0
 
-  /** Two multiplicative hashes over the bytes, mixed with each other at the end. */
+  /**
+   * Computes two multiplicative hashes over the bytes, and mixes them with each other at the end.
+   */
   compute(bytes: Uint8Array, start: number, end: number): void {
     let high = 0x2f0b4c47 ^ (end - start)
     let low = 0x6b8b4567

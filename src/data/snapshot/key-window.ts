@@ -1,20 +1,20 @@
-// key-window.ts: the keys of a file in order, in memory that does not grow with them.
+// `KeyWindow` sorts the keys of a file using a bounded amount of memory.
 //
-// A file has its records in order of revisions. One pass over it collects the keys of an interval,
-// each as its last record says and without its value; sorted, they are the answer. A put takes the
-// place of the one before it, so only keys are counted, not changes. When there are too many, the
-// upper half is given up and the window ends there; the rest takes another pass:
+// A file stores its records in revision order. One pass over it collects the latest record of each
+// key in an interval, without its value, and the keys are then sorted. A put replaces the previous
+// put of its key, so memory depends on the number of keys, not of changes. When the window is full,
+// it drops the upper half of its keys and ends there; the rest needs another pass:
 //
-//     asked for      a ─────────────────────────── z
+//     requested      a ─────────────────────────── z
 //     first pass     a ────────── k                     full twice: ended at t, then at k
 //     second pass                 k ────────────── z
 //
 // So a million keys take one pass and 100 MB, and a hundred million take many passes and 100 MB.
 //
-// Each put names the revision that created its key, and is looked for by that: keys that were made
-// one after the other are neighbours in memory, too. A deletion names none, so it gets a place of
-// its own, as does the put that makes the key again. Sorted, they are side by side, and the last
-// one counts.
+// A put is looked up by the create revision of its key, so keys that were created consecutively are
+// also adjacent in memory. A deletion has no create revision, so it gets an entry of its own, as
+// does the put that recreates the key. After sorting, these entries are adjacent and the last one
+// wins.
 import { KeyValueView } from '../../protocol/etcd/key-value-view.js'
 import { readVarint, varintSize, writeVarint } from '../../protocol/etcd/varint.js'
 import { type FieldSpan, keyValueTag, locateField } from '../../protocol/etcd/wire.js'
@@ -23,57 +23,62 @@ import { LazySortedKeys } from './lazy-key-sort.js'
 import type { KeySpan } from './record.js'
 
 export interface WindowOptions {
-  /** Of all records without their values. */
+  /** The maximum size of all records, without their values. */
   bytesMax: number
   recordsMax: number
-  /** Deleted keys stay in the list, for what their history takes. */
+  /** Whether deleted keys are kept, for example to report the space that their history uses. */
   keepsDeleted?: boolean
 }
 
-/** The encoded KeyValue of a record, and where the file has it. */
+/** The encoded KeyValue of a record, and its offset in the file. */
 interface RecordSpan {
   readonly bytes: Buffer
   readonly start: number
   readonly end: number
   readonly offset: number
   readonly isDeletion: boolean
-  /** CRC of these bytes, if somebody wants to have it later; else 0. */
+  /** The CRC of these bytes if the caller needs it later, and otherwise 0. */
   readonly crc: number
 }
 
-/** A pair without its value, and where its whole record stands. */
+/** A key-value without its value, and the location of its whole record. */
 export interface KeyEntry {
   readonly pair: KeyValueView
   readonly offset: number
   readonly size: number
   readonly isDeletion: boolean
-  /** Of all records of the key before this one. */
+  /** The size of all earlier records of the key. */
   readonly pastBytes: number
-  /** CRC of the whole record; 0: unknown, for it was checked already. */
+  /**
+   * The CRC of the whole record, or 0 if it was not kept because the record has already been
+   * checked.
+   */
   readonly crc: number
 }
 
-/** Of the slots in use; above it, empty ones are far from each other. */
+/** The maximum load factor of the hash table. Above it, probe sequences become long. */
 const slotLoadMax = 0.75
 
 export class KeyWindow implements Interval {
   readonly from: Buffer
-  /** The first key behind the window; undefined: it goes on to the last key. */
+  /** The first key after the window, or undefined if the window has no upper bound. */
   end: Buffer | undefined
-  /** Of each record its key, then its fields that are neither key nor value. */
+  /** Holds, for each entry, its key followed by the record's fields other than key and value. */
   readonly #slab: Buffer
-  /** Where each key begins; behind the last one, where the next will. */
+  /** The offset of each entry in `#slab`, followed by the offset for the next entry. */
   readonly #starts: Uint32Array
   readonly #keyEnds: Uint32Array
   readonly #valueSizes: Uint32Array
-  /** Of the whole record; below 0 for a deletion, 0 where a later one has the key. */
+  /**
+   * The size of each whole record: negative for a deletion, and 0 if a later record supersedes it.
+   */
   readonly #sizes: Int32Array
   readonly #offsets: Float64Array
   readonly #pastBytes: Float64Array
   readonly #crcs: Uint32Array
   readonly #keepsDeleted: boolean
   #count = 0
-  /** Where the last put of each key is, counted from 1; 0: an empty slot. */
+  /** A hash table of the 1-based index of the latest put of each key. 0 marks an empty slot. */
   readonly #slots: Uint32Array
   #sorted: LazySortedKeys | undefined
 
@@ -81,7 +86,7 @@ export class KeyWindow implements Interval {
     const { bytesMax, recordsMax, keepsDeleted = false } = options
     this.from = from
     this.end = end
-    // What is never written takes no memory.
+    // Pages that are never written take no physical memory.
     this.#slab = Buffer.allocUnsafeSlow(bytesMax)
     this.#starts = new Uint32Array(recordsMax + 1)
     this.#keyEnds = new Uint32Array(recordsMax)
@@ -94,13 +99,18 @@ export class KeyWindow implements Interval {
     this.#slots = new Uint32Array(2 ** Math.ceil(Math.log2(recordsMax / slotLoadMax + 1)))
   }
 
-  /** Whether this window, once it has all records, tells which keys come from this one on. */
+  /**
+   * Returns whether `key` lies in the window, so that the filled window can list the keys from
+   * there on.
+   */
   contains(key: Buffer): boolean {
     const isPastEnd = this.end !== undefined && Buffer.compare(key, this.end) >= 0
     return Buffer.compare(key, this.from) >= 0 && !isPastEnd
   }
 
-  /** Takes a record, if its key lies in the window. All come before anything is asked. */
+  /**
+   * Adds a record if its key lies in the window. All records must be added before the first query.
+   */
   add({ bytes, start, end, offset, isDeletion, crc }: RecordSpan, key: KeySpan): void {
     if (!isInInterval(bytes, key, this)) return
     parseRecord(bytes, key, end)
@@ -142,19 +152,20 @@ export class KeyWindow implements Interval {
     if (this.#keepsDeleted) this.#crcs[at] = crc
   }
 
-  /** Where the key that was looked at is, or the empty slot where it belongs. */
+  /** Returns the slot of the key in `parsed`, or the empty slot where it belongs. */
   #findSlot(bytes: Buffer): number {
     const slots = this.#slots
     const mask = slots.length - 1
     let slot = parsed.created & mask
     if (this.#isSlotUsable(slot, bytes)) return slot
-    // A transaction may create thousands of keys, and there is one slot for each revision.
+    // Fall back to a hash of the key: a transaction may create thousands of keys, but a revision
+    // maps to only one slot.
     slot = hashBytes(bytes, parsed.keyFrom, parsed.createdTo) & mask
     while (!this.#isSlotUsable(slot, bytes)) slot = (slot + 1) & mask
     return slot
   }
 
-  /** Whether the slot is empty or has the same key, created by the same revision. */
+  /** Returns whether the slot is empty or holds the same key with the same create revision. */
   #isSlotUsable(slot: number, bytes: Buffer): boolean {
     const at = (this.#slots[slot] as number) - 1
     if (at < 0) return true
@@ -163,17 +174,17 @@ export class KeyWindow implements Interval {
     if ((this.#keyEnds[at] as number) - from !== keyTo - keyFrom) return false
     const slab = this.#slab
     const shift = from - keyFrom
-    // Others often begin alike.
+    // Compare from the end, because different keys often share a prefix.
     for (let i = createdTo - 1; i >= keyFrom; i--) if (slab[i + shift] !== bytes[i]) return false
     return true
   }
 
-  /** How many records there are: some keys may have several. */
+  /** The number of entries. A key may have several. */
   get size(): number {
     return this.#order.length
   }
 
-  /** How many of the records come before this key. */
+  /** Returns the number of entries that sort before `key`. */
   indexOf(key: Buffer): number {
     let [low, high] = [0, this.size]
     while (low < high) {
@@ -186,12 +197,15 @@ export class KeyWindow implements Interval {
     return low
   }
 
-  /** How many keys these records are of. */
+  /** Returns the number of keys in the sorted entries from `from` to `to`. */
   count(from: number, to: number): number {
     return this.#latestEntries(from, to).length
   }
 
-  /** The keys that these records are of. What is kept of them keeps no more than them. */
+  /**
+   * Returns the keys in the sorted entries from `from` to `to`. They are copied, so keeping them
+   * does not retain the window.
+   */
   slice(from: number, to: number): KeyEntry[] {
     const indexes = [...this.#latestEntries(from, to)]
     const copy = Buffer.allocUnsafeSlow(indexes.reduce((sum, at) => sum + this.#encodedSize(at), 0))
@@ -210,7 +224,7 @@ export class KeyWindow implements Interval {
     })
   }
 
-  /** Of each key the last record, if it is wanted. */
+  /** Returns the index of the latest entry of each key, omitting deletions unless they are kept. */
   #latestEntries(from: number, to: number): Uint32Array {
     return this.#order.slice(from, to).filter((at) => {
       const size = this.#sizes[at] as number
@@ -229,7 +243,7 @@ export class KeyWindow implements Interval {
     return this.#sorted
   }
 
-  /** Of a record and those before it. */
+  /** Returns the size of a record plus that of the earlier records of its key. */
   #totalBytes(at: number): number {
     return (this.#pastBytes[at] as number) + Math.abs(this.#sizes[at] as number)
   }
@@ -238,7 +252,9 @@ export class KeyWindow implements Interval {
     return (this.#starts[at + 1] as number) - (this.#keyEnds[at] as number)
   }
 
-  /** Without the value, but with tag and length of the key. */
+  /**
+   * Returns the size of the encoded KeyValue without its value, including the key's tag and length.
+   */
   #encodedSize(at: number): number {
     const keySize = (this.#keyEnds[at] as number) - (this.#starts[at] as number)
     return 1 + varintSize(keySize) + keySize + this.#restSize(at)
@@ -248,7 +264,9 @@ export class KeyWindow implements Interval {
     return this.#starts[this.#count] as number
   }
 
-  /** Forgets what was replaced or deleted, and the upper half of the keys if that is too little. */
+  /**
+   * Drops superseded and deleted entries and, if that frees too little, the upper half of the keys.
+   */
   #shrink(): void {
     let survivors = this.#latestEntries(0, this.size)
     const size = survivors.reduce((sum, at) => sum + this.#encodedSize(at), 0)
@@ -261,9 +279,9 @@ export class KeyWindow implements Interval {
     }
     this.#sorted = undefined
     this.#count = 0
-    // Whoever is put again gets another place, and then a slot.
+    // The hash table is not rebuilt: a key that is put again gets a new entry, and with it a slot.
     this.#slots.fill(0)
-    // Back in the order of places each can move down without overwriting another.
+    // In ascending index order, each entry can move down without overwriting another.
     for (const at of survivors.sort()) this.#moveDown(at)
   }
 
@@ -281,7 +299,10 @@ export class KeyWindow implements Interval {
   }
 }
 
-/** What look() found last. An object for each record would take longer than all the rest. */
+/**
+ * The result of the last `parseRecord` call. Allocating an object per record would take longer than
+ * all the other work.
+ */
 const parsed = {
   keyFrom: 0,
   keyTo: 0,
@@ -295,7 +316,10 @@ const parsed = {
 
 const field: FieldSpan = { tag: 0, from: 0, to: 0 }
 
-/** Behind the key, etcd writes its revisions, its version, the value and the lease. */
+/**
+ * Parses the fields after the key into `parsed`. etcd writes them in this order: revisions,
+ * version, value, lease.
+ */
 function parseRecord(bytes: Buffer, { start, end: keyEnd }: KeySpan, end: number): void {
   parsed.keyFrom = start
   parsed.keyTo = parsed.createdTo = keyEnd
@@ -315,7 +339,10 @@ function parseRecord(bytes: Buffer, { start, end: keyEnd }: KeySpan, end: number
   parsed.restSize = end - keyEnd - parsed.valueTo + parsed.valueFrom
 }
 
-/** Returns the offset behind the copy. Fields are short: a call into native code takes longer. */
+/**
+ * Copies bytes and returns the offset after the copy. The fields are short, so a call into native
+ * code would take longer.
+ */
 function copyBytes(target: Buffer, at: number, source: Buffer, start: number, end: number): number {
   for (let i = start; i < end; i++) target[at + i - start] = source[i] as number
   return at + end - start

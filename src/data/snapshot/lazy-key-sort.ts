@@ -1,37 +1,47 @@
-// sort-by-bytes.ts: millions of keys that stand in one buffer, in order as far as somebody asks.
+// `LazySortedKeys` sorts millions of keys that are stored in one buffer, but only as far as the
+// caller reads them.
 //
-// Keys that belong together begin alike. So what all keys of a part begin with is passed over, and
-// the next three bytes part them further. That is done when a place in the part is asked for: the
-// first keys, or the next name on a level, are known long before all keys are in order.
+// It is an MSD radix sort. Related keys share long prefixes, so the common prefix of a partition is
+// skipped, and the next three bytes divide it further. A partition is divided only when a position
+// in it is requested, so the first keys, or the next entry of a directory, are available long
+// before all keys are sorted.
 //
-//     asked for         ▼
+//     requested         ▼
 //     by three bytes    ├────┤├───────────────────────────┤├───────────┤├─────────────────┤
 //     by three more     ├┤├──┤
 
-/** Keys by their number: where each begins and ends. */
+/** The start and end of each key in `bytes`, by key ID. */
 export interface KeySpans {
   readonly bytes: Uint8Array
   readonly starts: Uint32Array
   readonly ends: Uint32Array
 }
 
-/** Places with the keys that belong there. */
+/**
+ * A range of sorted positions that already holds the right keys, though not necessarily in order.
+ */
 interface Partition {
   readonly from: number
   readonly to: number
-  /** So many bytes of the keys are the same. */
+  /** The length of the prefix that all its keys are known to share. */
   readonly depth: number
-  /** From left to right, without those of one key; undefined: the keys are in no order yet. */
+  /**
+   * The sub-partitions from left to right, omitting those with a single key. Undefined if the
+   * partition has not been divided yet.
+   */
   children?: readonly Partition[]
 }
 
-/** So few are sorted faster one by one. */
+/** Up to this many keys, insertion sort is faster. */
 const insertionSortMax = 16
 const stepBytes = 3
-/** Three bytes and how many of them the key has, behind that the number, in 53 bits. */
+/**
+ * A rank packs three key bytes, how many of them the key has, and the key ID into 53 bits. IDs must
+ * be below this limit.
+ */
 const idLimit = 2 ** 27
 
-/** Told of two equal keys: the number of the first one is lower. */
+/** Called with the IDs of two equal keys, the lower ID first. */
 type OnDuplicate = (earlier: number, later: number) => void
 
 export class LazySortedKeys {
@@ -41,8 +51,8 @@ export class LazySortedKeys {
   readonly #root: Partition
 
   /**
-   * Of the numbers from 0 on. Those of equal keys stay in their order, and `onRepeat` is called for
-   * each two of them that are neighbours, from left to right, before they are handed out.
+   * Sorts the key IDs from 0 to `count` - 1. The sort is stable. `onDuplicate` is called for each
+   * two adjacent equal keys, from left to right, before they are returned.
    */
   constructor(count: number, spans: KeySpans, onDuplicate: OnDuplicate) {
     this.#ids = new Uint32Array(count)
@@ -56,7 +66,7 @@ export class LazySortedKeys {
     return this.#ids.length
   }
 
-  /** The numbers at these places, in the order of their keys. */
+  /** Returns the key IDs at the sorted positions from `from` to `to`. */
   slice(from: number, to: number): Uint32Array {
     if (from < to) this.#sortRange(this.#root, from, to)
     return this.#ids.subarray(from, to)
@@ -86,7 +96,7 @@ export class LazySortedKeys {
       const nextDigit = Math.floor(rank / idLimit)
       if (at < ranks.length) ids[at] = rank - nextDigit * idLimit
       if (nextDigit === digit) {
-        // Both keys end here.
+        // Both keys end here, so they are equal.
         if (digit % 4 < stepBytes) this.#onDuplicate(ids[at - 1] as number, ids[at] as number)
         continue
       }
@@ -99,7 +109,7 @@ export class LazySortedKeys {
     return partitions
   }
 
-  /** The numbers rise. */
+  /** Sorts by insertion. `ids` must be ascending on entry. */
   #insertionSort(ids: Uint32Array, depth: number): void {
     for (let next = 1; next < ids.length; next++) {
       const id = ids[next] as number
@@ -116,7 +126,7 @@ export class LazySortedKeys {
   }
 }
 
-/** Index of the first part that reaches behind the place. */
+/** Returns the index of the first partition that ends after `position`. */
 function firstEndingAfter(partitions: readonly Partition[], position: number): number {
   let [low, high] = [0, partitions.length]
   while (low < high) {
@@ -127,7 +137,7 @@ function firstEndingAfter(partitions: readonly Partition[], position: number): n
   return low
 }
 
-/** How many bytes all keys begin with alike, `known` at least. */
+/** Returns the length of the common prefix of the keys, which is at least `knownLength`. */
 function commonPrefixLength(
   ids: Uint32Array,
   { bytes, starts, ends }: KeySpans,
@@ -145,7 +155,10 @@ function commonPrefixLength(
   return shared
 }
 
-/** Numbers that sort as the next three bytes of the keys do. A key that ends comes first. */
+/**
+ * Returns numbers that sort like the next three bytes of the keys. A key that ends earlier sorts
+ * first.
+ */
 function computeRanks(ids: Uint32Array, { bytes, starts, ends }: KeySpans, depth: number) {
   const ranks = new Float64Array(ids.length)
   for (let i = 0; i < ids.length; i++) {
@@ -161,7 +174,10 @@ function computeRanks(ids: Uint32Array, { bytes, starts, ends }: KeySpans, depth
   return ranks
 }
 
-/** Below 0: the key of `a` comes first. So many bytes are known to be equal. */
+/**
+ * Returns a negative number if key `a` sorts before key `b`. The first `depth` bytes are known to
+ * be equal.
+ */
 function compareKeys(
   a: number,
   b: number,

@@ -1,6 +1,6 @@
-// member-records.ts: the records of a member that is stopped, from its data directory. The database
-// has what the member had written down when it stopped; the requests after that are in the log
-// alone. Nothing in the directory is changed, and it may be on a disk that cannot be written to.
+// This module reads the MVCC records of a stopped member from its data directory. The database
+// holds what the member had flushed when it stopped; later requests are only in the WAL, and are
+// replayed in memory. Nothing in the directory is modified, so it may be on a read-only disk.
 
 import type { Files } from '../../platform/files.js'
 import type { Log } from '../../platform/log.js'
@@ -22,7 +22,10 @@ import { openSnapshot } from './key-bucket.js'
 import { openRecords, type Records } from './records.js'
 import { type LoggedRequest, replayRequests } from './replay.js'
 
-/** Throws SnapshotError, also for a member that runs, or CorruptionError. */
+/**
+ * Opens the records of a stopped member. Throws CorruptionError or SnapshotError, the latter also
+ * if the member is running.
+ */
 export async function openMemberRecords(
   dataDir: string,
   options: { files: Files },
@@ -40,7 +43,10 @@ export async function openMemberRecords(
   }
 }
 
-/** The database of a member that does not run. Throws SnapshotError. */
+/**
+ * Returns the path of a stopped member's database. Throws SnapshotError if there is none or the
+ * member is running.
+ */
 export async function findStoppedDatabase(dataDir: string, files: Files): Promise<string> {
   if (!(await files.exists(`${dataDir}/member`))) {
     throw new SnapshotError(`${dataDir} is not a data directory of etcd: it has no "member"`)
@@ -50,7 +56,10 @@ export async function findStoppedDatabase(dataDir: string, files: Files): Promis
   return file
 }
 
-/** A member that stopped while it took a database from its leader has that one beside its own. */
+/**
+ * Returns the path of the newest database. A member that stopped while installing a snapshot from
+ * its leader has that database next to its own.
+ */
 async function findNewestDatabase(snapDir: string, files: Files): Promise<string> {
   const names = await files.list(snapDir)
   const receivedName = names.filter((name) => /^[0-9a-f]{16}\.snap\.db$/.test(name)).at(-1)
@@ -72,7 +81,7 @@ async function readConsistentIndex(database: Database): Promise<number> {
   return value === undefined ? 0 : (decodeUint64(value) ?? 0)
 }
 
-/** The database of a member that runs changes while it is read. */
+/** Throws if the member is running, because its database would change while it is read. */
 async function checkStopped(dataDir: string, file: string, files: Files): Promise<void> {
   const owner = (await readTrimmedFile(`${dataDir}/member/tsctl.lock`, files)) ?? ''
   const isRunning = owner !== '' && (await (await currentProcessOwner(files)).isAlive(owner))
@@ -84,7 +93,9 @@ async function checkStopped(dataDir: string, file: string, files: Files): Promis
 
 const noopLog: Log = { debug() {}, info() {}, warn() {}, error() {} }
 
-/** The requests that the database does not have yet and that are known to be committed. */
+/**
+ * Returns the requests in the WAL that are known to be committed but are not yet in the database.
+ */
 export async function readUnappliedRequests(
   walDir: string,
   database: Database,
@@ -101,8 +112,8 @@ export async function readUnappliedRequests(
   )
   const { entries, hardState } = await readWal(walDir, from ?? { index: 0, term: 0 }, options)
   const unapplied = entries.filter(({ Index }) => Index > index)
-  // What a lone member has in its log it commits when it starts. Of several members the others may
-  // have agreed on something else.
+  // A single-member cluster commits its whole log at startup. With several members, the others may
+  // have committed different entries.
   const isOnlyVoter = hasSingleVoter(await readVoters(database), unapplied)
   const committed = isOnlyVoter
     ? unapplied
@@ -117,7 +128,10 @@ export async function readUnappliedRequests(
 
 const isRequest = ({ Type }: { Type: EntryType }): boolean => Type === EntryType.EntryNormal
 
-/** Whether nobody else ever had a vote: the first entries of a new member name all. */
+/**
+ * Returns whether the cluster has only ever had one voter. The first entries in a new member's log
+ * add all initial members.
+ */
 function hasSingleVoter(voters: readonly bigint[], entries: readonly Entry[]): boolean {
   const ids = new Set(voters)
   for (const { Type, Data } of entries) {

@@ -1,12 +1,12 @@
-// newest.ts: several lists of keys, each in order, made one. Each is of later records than those
-// before it: where more than one has a key, the last list counts.
+// This module merges several sorted key lists into one. The lists are ordered from older to newer
+// records, so if a key is in more than one, the last list wins.
 import type { Interval } from './interval.js'
 import { KeyBlock } from './key-block.js'
 
-/** The blocks that may have keys of an interval, in order. */
+/** Yields, in order, the blocks that may contain keys of `interval`. */
 export type KeyList = (interval: Interval) => AsyncIterable<KeyBlock>
 
-/** A list cannot be read. The records that it is of may be in order. */
+/** A key list cannot be read. The records that it indexes may still be intact. */
 export class BrokenListError extends Error {
   override readonly name = 'BrokenListError'
 }
@@ -14,19 +14,22 @@ export class BrokenListError extends Error {
 interface ListCursor {
   readonly listIndex: number
   readonly blocks: AsyncIterator<KeyBlock>
-  /** Stands at the next key. */
+  /** The current block, positioned at the list's next key. */
   block: KeyBlock
 }
 
-/** Of what is handed on together, unless one key is longer. Often only one key is asked for. */
+/**
+ * The sizes of the first and of later output blocks, unless a single key is larger. The first is
+ * small because often only one key is requested.
+ */
 const [firstBlockBytes, blockBytes] = [1024, 64 * 1024]
 
-/** Deleted keys are left out. */
+/** Yields the newest entry of each key in `interval`, omitting deleted keys. */
 export async function* mergeKeyLists(
   lists: readonly KeyList[],
   interval: Interval,
 ): AsyncGenerator<KeyBlock, void, undefined> {
-  /** In the order of their next keys. */
+  /** The unfinished lists, sorted by their next key. */
   const cursors: ListCursor[] = []
   for (const [listIndex, list] of lists.entries()) {
     const blocks = list(interval)[Symbol.asyncIterator]()
@@ -35,7 +38,7 @@ export async function* mergeKeyLists(
     cursors.unshift({ listIndex, blocks, block })
     reinsertFirst(cursors)
   }
-  // Side by side, for who looks at them one after the other.
+  // Entries are copied into one buffer, so that the consumer reads contiguous memory.
   let output = Buffer.allocUnsafe(firstBlockBytes)
   let size = 0
   const lastKey: KeyRef = { bytes: Buffer.alloc(0), keyStart: 0, keyEnd: -1 }
@@ -72,7 +75,7 @@ async function nextBlock(blocks: AsyncIterator<KeyBlock>, interval: Interval) {
   }
 }
 
-/** All but the first one are in order. */
+/** Moves the first cursor to its sorted position. All the others are already sorted. */
 function reinsertFirst(cursors: ListCursor[]): void {
   const moved = cursors[0] as ListCursor
   let at = 0
@@ -91,7 +94,10 @@ interface KeyRef {
   keyEnd: number
 }
 
-/** Below 0: the first one comes first. Both stand in long buffers: a view would cost more. */
+/**
+ * Returns a negative number if `left` sorts first. Both keys lie in large buffers, and creating
+ * views of them would cost more than this loop.
+ */
 function compareKeys(left: KeyRef, right: KeyRef): number {
   const [a, b] = [left.bytes, right.bytes]
   const shift = right.keyStart - left.keyStart

@@ -1,4 +1,5 @@
-// settings.ts: whether an item of one of the small buckets is what etcd keeps there.
+// This module validates the items in the metadata buckets of an etcd database, which are all
+// buckets other than `key`.
 import * as schema from '../../storage/schema.js'
 
 const metaChecks: [Buffer, (value: Buffer) => boolean][] = [
@@ -34,7 +35,10 @@ const checksByBucket: Readonly<Record<string, (key: Buffer, value: Buffer) => bo
   meta: (key, value) => metaChecks.every(([name, isValid]) => !name.equals(key) || isValid(value)),
 }
 
-/** What is wrong with the item, or undefined. Keys and buckets nobody knows are left alone. */
+/**
+ * Returns a description of what is wrong with the item, or undefined. Unknown keys and buckets are
+ * accepted.
+ */
 export function metadataProblem(bucket: string, key: Buffer, value: Buffer): string | undefined {
   const isValid = checksByBucket[bucket]
   if (isValid === undefined || isValid(key, value)) return undefined

@@ -1,6 +1,6 @@
-// migrate.ts: the storage version of a member that does not run: which etcd may start on its
-// database. Since 3.6 the database says it; before, there was no such field, and having none stands
-// for 3.5. Between these versions nothing else changes.
+// This module changes the storage version of a stopped member, which determines the etcd versions
+// that may start on its database. etcd has recorded the version in the database since 3.6; a
+// database without it counts as 3.5. Nothing else differs between these versions.
 
 import { silentLog } from '../../platform/log.js'
 import { InternalRaftRequest } from '../../protocol/etcd/gen/raft_internal.js'
@@ -21,16 +21,16 @@ import { rewriteDatabase, type StoppedMemberDeps, withLockedDatabase } from './s
 
 export interface MigrateOptions {
   target: Version
-  /** Sets the version also where the way to it is not known. */
+  /** Sets the version even if no migration to it is known. */
   force: boolean
 }
 
-/** The oldest minor version whose storage is known. */
+/** The oldest minor version whose storage format is known. */
 const minorMin = 5
 
 type MigrationResult = 'none needed' | 'done' | 'forced'
 
-/** Throws SnapshotError with etcd's texts. */
+/** Migrates the member's database to `target`. Throws SnapshotError with etcd's error texts. */
 export async function migrateMember(
   dataDir: string,
   { target, force }: MigrateOptions,
@@ -61,13 +61,14 @@ async function currentVersion(database: Database): Promise<Version> {
 }
 
 function checkPlan(current: Version, target: Version): void {
-  // The way up leads over the version behind the newest that is known.
+  // An upgrade goes one minor version at a time, so it first fails at the version after the newest
+  // known one.
   const next = { ...target, minor: Math.min(target.minor, supportedStorageVersion.minor + 1) }
   const problem = unsupportedStorageReason(current) ?? unsupportedStorageReason(next)
   if (problem !== undefined) throw new SnapshotError(`cannot create migration plan: ${problem}`)
 }
 
-/** The older etcd must understand what it finds in the log behind the last snapshot. */
+/** Checks that the older etcd understands all WAL entries after the last snapshot. */
 async function checkWal(dataDir: string, target: Version, deps: StoppedMemberDeps) {
   const options = { files: deps.files, log: silentLog }
   const walDir = `${dataDir}/member/wal`

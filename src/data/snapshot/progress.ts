@@ -1,10 +1,13 @@
-// progress.ts: how far a pass over a snapshot file has come, for whoever waits for it.
+// This module reports the progress of a pass over a snapshot file.
 import type { Files } from '../../platform/files.js'
 import type { Leaf } from '../../storage/bbolt/leaf.js'
 
 export type Progress = (amount: { doneBytes: number; totalBytes: number }) => void
 
-/** To be called with each leaf. Branches and free pages are not counted: they are few. */
+/**
+ * Returns a function to call with each leaf page, which reports the progress. Branch and free pages
+ * are few and are not counted.
+ */
 export async function createLeafCounter(
   file: string,
   { files, progress }: { files: Files; progress?: Progress | undefined },

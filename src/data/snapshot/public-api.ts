@@ -1,5 +1,5 @@
-// on-disk.ts: what can be done with snapshot files, for programs: the functions of this folder on
-// the files of this machine.
+// This module is the public API for snapshot files. It binds the snapshot functions to the local
+// file system.
 
 import { systemFiles as files } from '../../platform/files.js'
 import type { DeepPartial, RangeRequest, RangeResponse } from '../../protocol/etcd/gen/rpc.js'
@@ -35,34 +35,46 @@ export type {
   SnapshotTarget,
 }
 
-/** Stores what `connection.snapshot()` gives; all of it is there at the end, or nothing. */
+/**
+ * Saves the stream from `connection.snapshot()`. A target file is either written completely or not
+ * at all.
+ */
 export const saveSnapshot = (
   blobs: AsyncIterable<SnapshotBlob>,
   target: string | SnapshotTarget,
 ): Promise<SavedSnapshot> => save(blobs, target, { files })
 
+/**
+ * Checks a snapshot file and returns its hash, revision, key count and size, like `etcdutl snapshot
+ * status`.
+ */
 export const snapshotStatus = (
   file: string,
   options: { progress?: Progress } = {},
 ): Promise<SnapshotStatus> => status(file, { files, ...options })
 
+/** Checks the digest, pages and records of a snapshot file, and returns the problems found. */
 export const verifySnapshot = (
   file: string,
   options: { progress?: Progress } = {},
 ): Promise<SnapshotReport> => verify(file, { files, ...options })
 
+/** Returns the hash that the HashKV RPC would return for the data in a snapshot file. */
 export const snapshotHashKv = (
   file: string,
   options: { revision?: number } = {},
 ): Promise<SnapshotHashKv> => hashKv(file, { files, ...options })
 
-/** Answers a Range request from a file, at any revision that it keeps. */
+/** Serves a Range request from a snapshot file, at any revision that the file retains. */
 export const snapshotRange = (
   file: string,
   request: DeepPartial<RangeRequest>,
 ): Promise<RangeResponse> => range(file, request, { files })
 
-/** Makes a data directory; options that are not given are those of etcd's tools. */
+/**
+ * Creates a data directory from a snapshot file. Omitted options have the same defaults as in
+ * etcd's tools.
+ */
 export const restoreSnapshot = (
   file: string,
   options: Partial<RestoreOptions> & { signal?: AbortSignal } = {},

@@ -1,7 +1,7 @@
-// range.ts: a Range request answered from a snapshot file, as the server that it was taken from
-// would answer it: any revision from the compaction on, every order, filter and limit. In key order
-// the answer comes in pieces and needs no more memory than one of them; another order has to wait
-// for the last key.
+// This module serves a Range request from a snapshot file, as the server that the snapshot was
+// taken from would: at any revision since the last compaction, and with any sort order, filter and
+// limit. In key order, the response is streamed in chunks and needs memory for only one of them.
+// Any other order has to read all keys first.
 
 import type { Files } from '../../platform/files.js'
 import type { KeyValue } from '../../protocol/etcd/gen/kv.js'
@@ -20,10 +20,13 @@ import type { Interval } from './interval.js'
 import { KeyReader } from './key-reader.js'
 import { openRecords, type Records } from './records.js'
 
-/** Pairs in a piece of an answer that was sorted. */
+/** The number of key-values in each chunk of a sorted response. */
 const chunkLength = 1024
 
-/** Throws EtcdError as a server would, SnapshotError or CorruptionError for a damaged file. */
+/**
+ * Returns the whole response. Throws EtcdError as a server would, and SnapshotError or
+ * CorruptionError for a damaged file.
+ */
 export async function snapshotRange(
   file: string,
   partialRequest: DeepPartial<RangeRequest>,
@@ -35,8 +38,8 @@ export async function snapshotRange(
 }
 
 /**
- * The same answer piece by piece, each an undecoded RangeResponse: first the header, then pairs,
- * then the rest. One after the other they are the whole.
+ * Yields the response in chunks, each an encoded RangeResponse: first the header, then the
+ * key-values, then the remaining fields. Concatenated, they form the whole response.
  */
 export async function* snapshotRangeChunks(
   file: string,
@@ -48,7 +51,9 @@ export async function* snapshotRangeChunks(
   yield* recordsRangeChunks(await openRecords(file, options), partialRequest)
 }
 
-/** The same of records wherever they are kept. Closes them. */
+/**
+ * Like `snapshotRangeChunks`, for records from any storage. It closes `records` when it is done.
+ */
 export async function* recordsRangeChunks(
   records: Records,
   partialRequest: DeepPartial<RangeRequest>,
@@ -67,7 +72,7 @@ export async function* recordsRangeChunks(
   }
 }
 
-/** A file has no leader and no member that answers. */
+/** The IDs and the term are 0, because no member serves the request. */
 const headerAt = (revision: number) => ({
   cluster_id: '0',
   member_id: '0',
@@ -98,7 +103,7 @@ async function* streamInKeyOrder(reader: KeyReader, request: RangeRequest) {
     more = pairs.length < matching.length
     if (more) break
   }
-  // The count is of the whole interval, whatever the limit.
+  // The count covers the whole interval, whatever the limit.
   if (more) count = await reader.count(interval)
   yield encodeResponse({ more, count: String(count) })
 }
@@ -128,7 +133,7 @@ interface Sortable extends SortableKeyValue {
   readonly kv: KeyValue
 }
 
-/** A copy: a pair keeps all that was read with it. */
+/** Copies the key and value, because a view would retain the whole buffer that it was read into. */
 function toSortable(pair: KeyValueView): Sortable {
   const kv = { ...toKeyValue(pair), key: Buffer.from(pair.key), value: Buffer.from(pair.value) }
   const { modRevision: main, createRevision, version } = pair
@@ -144,10 +149,13 @@ const toKeyValue = (pair: KeyValueView): KeyValue => ({
   lease: String(pair.lease),
 })
 
-/** Nor does it have its lease, as 3.7 answers. */
+/** Removes the value, and also the lease, as etcd 3.7 does in a keys-only response. */
 const withoutValue = (kv: KeyValue): KeyValue => ({ ...kv, value: Buffer.alloc(0), lease: '0' })
 
-/** An end of one NUL byte stands for no end, and none for the key alone. */
+/**
+ * Converts the request's range to an interval. An empty `range_end` means the single key, and a NUL
+ * byte means no upper bound.
+ */
 function toInterval({ key, range_end: end }: RangeRequest): Interval {
   if (end.length === 0) return { from: key, end: Buffer.concat([key, Buffer.of(0)]) }
   return { from: key, end: end.length === 1 && end[0] === 0 ? undefined : end }

@@ -1,5 +1,6 @@
-// rebuild.ts: copies all items of a snapshot's database into a new file, as defrag would, and puts
-// the new cluster in place of the old one on the way. Constant memory whatever the size.
+// This module copies a snapshot's database into a new file, as defragmentation would, and replaces
+// the old cluster's membership with the new one along the way. It uses constant memory, whatever
+// the size of the database.
 import type { Files } from '../../platform/files.js'
 import type { Leaf } from '../../storage/bbolt/leaf.js'
 import { type Database, openDatabase } from '../../storage/bbolt/reader.js'
@@ -9,11 +10,14 @@ import { SnapshotError } from './errors.js'
 
 interface RebuildOptions {
   members: readonly schema.MemberRecord[]
-  /** Position of the last log entry that the new cluster starts with. */
+  /** The position of the last log entry that the new cluster starts with. */
   raft: { index: number; term: number }
-  /** 0: revisions stay as they are. */
+  /** The amount to add to the last revision; 0 leaves the revisions unchanged. */
   bumpRevision: number
-  /** The new file becomes a database only after this, and not at all if it fails. */
+  /**
+   * Resolves when the source has been verified. The new file becomes a valid database only after
+   * that, and never if it rejects.
+   */
   verified: Promise<void>
   progress?: ((done: { readBytes: number; totalBytes: number }) => void) | undefined
   signal?: AbortSignal | undefined
@@ -33,7 +37,9 @@ export async function rebuildDatabase(
 class DatabaseCopier {
   readonly #database: Database
   readonly #options: RebuildOptions
-  /** Of the last record seen in `key`, whose bucket comes before `meta`. */
+  /**
+   * The revision of the last record copied from the `key` bucket, which is copied before `meta`.
+   */
   #lastRevision = 1
   #readBytes = 0
 
@@ -42,7 +48,10 @@ class DatabaseCopier {
     this.#options = options
   }
 
-  /** All buckets of the source, and those of the ten that it lacks: a crash for etcd's tools. */
+  /**
+   * Returns all buckets of the source, plus any of etcd's ten standard buckets that it lacks,
+   * because etcd's tools crash without them.
+   */
   buckets(): BucketStream[] {
     const names = new Set<string>([...schema.bucketNames, ...this.#database.bucketNames])
     const sorted = [...names].sort((a, b) => Buffer.compare(Buffer.from(a), Buffer.from(b)))
@@ -84,7 +93,7 @@ class DatabaseCopier {
       yield [{ key: this.#bumpedRevisionKey(), value: Buffer.alloc(0) }]
   }
 
-  /** Of its last record. */
+  /** Returns the revision of the last record in `leaf`. */
   #lastRevisionIn(leaf: Leaf): number {
     const last = leaf.count - 1
     const revision = schema.decodeRevision(leaf.bytes, leaf.keyStart(last), leaf.valueStart(last))
@@ -93,7 +102,9 @@ class DatabaseCopier {
     throw new SnapshotError(`cannot restore ${location}: the record's key is no revision`)
   }
 
-  /** The settings of the old cluster, with those that are about the log replaced. */
+  /**
+   * Yields the `meta` bucket of the old cluster, with the consistent index and the term replaced.
+   */
   async *#meta(): AsyncGenerator<Item[]> {
     const items = new Map<string, Item>()
     for await (const leaf of this.#database.leaves('meta')) {
@@ -104,7 +115,7 @@ class DatabaseCopier {
       { key: schema.metaKey.consistentIndex, value: schema.encodeUint64(raft.index) },
       { key: schema.metaKey.term, value: schema.encodeUint64(raft.term) },
     ]
-    // A server that starts resumes this compaction, and everything older reads as compacted.
+    // A server resumes this compaction at startup, so all older revisions read as compacted.
     if (bumpRevision > 0) {
       replacements.push({
         key: schema.metaKey.scheduledCompactRevision,

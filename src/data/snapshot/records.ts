@@ -1,5 +1,6 @@
-// records.ts: everything that a store wrote and still has, in order of revisions, wherever it is
-// kept. Records are read in place, and a value can be read again later by the place of its record.
+// `Records` is the MVCC history that a store still holds, in revision order, whether it comes from
+// a snapshot, a data directory or a backup. Records are read in place, and a value can be read
+// again later by the offset of its record.
 import type { Files } from '../../platform/files.js'
 import type { Database } from '../../storage/bbolt/reader.js'
 import type { Item } from '../../storage/bbolt/writer.js'
@@ -19,31 +20,31 @@ import type { KeyList } from './merge-key-lists.js'
 
 export interface Records extends AsyncDisposable {
   readonly file: string
-  /** No more than so much can be in the records. */
+  /** An upper bound on the total size of the records. */
   readonly sizeBytes: number
-  /** Of the last compaction; -1: there was none. */
+  /** The revision of the last compaction, or -1 if there was none. */
   readonly compactRevision: number
   readonly lastRevision: number
   blocks(): AsyncIterable<RecordBlock>
-  /** As far as somebody has put them in order; undefined: nobody has. */
+  /** Returns the presorted key lists, or undefined if there are none. */
   sorted?(): Promise<SortedRecords | undefined>
-  /** Bytes at a place that a block told. */
+  /** Reads `size` bytes at an offset that was obtained from a block. */
   read(offset: number, size: number): Promise<Buffer>
-  /** Seconds that each lease was granted for, of those that there are at the newest revision. */
+  /** Returns the granted TTL in seconds of each lease that exists at the newest revision. */
   ttls(): Promise<ReadonlyMap<bigint, number>>
   close(): Promise<void>
 }
 
-/** The last record of each key, in parts from old to new. */
+/** Sorted lists of the latest record of each key, ordered from older to newer records. */
 export interface SortedRecords {
   readonly lists: readonly KeyList[]
-  /** All later records. */
+  /** Yields all records that are newer than the lists. */
   rest(): AsyncIterable<RecordBlock>
-  /** For whoever reports damage. */
+  /** Translates a record offset into a file and an offset in it, for reporting corruption. */
   locate(offset: number): { file: string; offset: number }
 }
 
-/** Throws CorruptionError if these are not the bytes that the list is of. */
+/** Throws CorruptionError if `record` does not match the checksum in its key list entry. */
 export function checkRecord(
   record: Buffer,
   { offset, crc }: { offset: number; crc: number },
@@ -54,10 +55,13 @@ export function checkRecord(
   throw new CorruptionError('backup', { ...sorted.locate(offset), expected, found: 'other bytes' })
 }
 
-/** Places from here on are in the log, not in the database. No file is as long. */
+/**
+ * Offsets from here on refer to records replayed from the WAL, not to the database. No file is this
+ * long.
+ */
 const tailOffset = 2 ** 52
 
-/** The same records with others behind them, which are in memory. */
+/** Returns `records` followed by `items`, which are held in memory. */
 export function appendRecords(
   records: Records,
   items: readonly Item[],
@@ -79,12 +83,12 @@ export function appendRecords(
   }
 }
 
-/** Items one after the other, each key in front of its value, as in a leaf. */
+/** A block of records in memory. Each key is followed by its value, as in a leaf page. */
 class MemoryBlock implements RecordBlock {
   readonly count: number
   readonly bytes: Buffer
   readonly #baseOffset: number
-  /** Of each key, each value, and the end. */
+  /** The start offsets of each key and each value, followed by the end offset. */
   readonly #starts: number[] = [0]
 
   constructor(items: readonly Item[], offset: number) {
@@ -114,6 +118,7 @@ class MemoryBlock implements RecordBlock {
   }
 }
 
+/** Returns the granted TTL in seconds of each lease in the `lease` bucket. */
 export async function readLeaseTtls(database: Database): Promise<Map<bigint, number>> {
   const ttls = new Map<bigint, number>()
   for await (const leaf of database.leaves('lease')) {
@@ -128,7 +133,10 @@ export async function readLeaseTtls(database: Database): Promise<Map<bigint, num
   return ttls
 }
 
-/** Throws SnapshotError or CorruptionError for what is no database of etcd. */
+/**
+ * Opens the records of a snapshot file. Throws SnapshotError or CorruptionError if it is not an
+ * etcd database.
+ */
 export async function openRecords(
   file: string,
   options: { files: Pick<Files, 'open'> },
@@ -140,7 +148,7 @@ export async function openRecords(
     throw truncation === undefined ? error : new SnapshotError(truncation, { cause: error })
   })
   try {
-    // Other programs have databases of this kind, too, which would seem to be empty.
+    // Other programs also use bbolt, and their databases would look like an empty store.
     if (!database.bucketNames.some((name) => name === 'key' || name === 'meta')) {
       throw new SnapshotError(`${file} is a database of another program, not of etcd`)
     }

@@ -1,8 +1,8 @@
-// replay.ts: what the last requests in the log of a stopped member did to its keys. A member that
-// was killed has them in its log and not yet in its database; when it starts again it does them
-// first. Here the same code does them, to as much of the store as they can be about: the keys that
-// they name, those in the intervals that they name, and, where a lease is used, every key with a
-// lease. A database may have millions of others.
+// This module replays the last requests in a stopped member's WAL, to find their effect on its
+// keys. A member that was killed has these requests in its WAL but not yet in its database, and
+// applies them when it restarts. The server's own apply code is used here, on only the part of the
+// store that the requests can affect: the keys and ranges that they name and, if a lease is
+// involved, every key that has a lease. The database may have millions of other keys.
 import type { InternalRaftRequest } from '../../protocol/etcd/gen/raft_internal.js'
 import type { DeleteRangeRequest, PutRequest, TxnRequest } from '../../protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
@@ -20,14 +20,14 @@ import { appendRecords, type Records } from './records.js'
 
 export interface LoggedRequest {
   readonly request: InternalRaftRequest
-  /** Of the entry in the log. */
+  /** The index of the request's log entry. */
   readonly index: number
 }
 
-/** With --heartbeat-interval and --election-timeout as they are by default. */
+/** The minimum lease TTL with the default --heartbeat-interval and --election-timeout. */
 const minTtlSeconds = 2
 
-/** The records of the database, and behind them those that the requests write. */
+/** Returns the records of the database, followed by those that `requests` write. */
 export async function replayRequests(
   records: Records,
   database: Database,
@@ -39,7 +39,7 @@ export async function replayRequests(
     try {
       applyRequest(state, request, index)
     } catch (error) {
-      // It was refused then, too.
+      // The member rejected this request too.
       if (!(error instanceof EtcdError)) throw error
     }
   }
@@ -71,14 +71,17 @@ async function restoreAffectedKeys(
     restorer.add({ bytes, keyStart: 0, valueStart: key.length, valueEnd })
   }
   for (const item of await readNewestRecords(findAffectedKeys(requests), records)) add(item)
-  // An item without a value stands for a revision and for no key.
+  // An item without a value sets the store's revision without creating a key.
   const marker = encodeRevision(lastRevision, Number.MAX_SAFE_INTEGER)
   add({ key: marker, value: Buffer.alloc(0) })
   restorer.commit()
   attachKeysToLeases({ store, lessor })
 }
 
-/** Users, leases and alarms as the database has them. Nobody logs in, and nothing expires. */
+/**
+ * Loads the users, leases and alarms from the database, but no keys. The clock and randomness are
+ * stubs, because no user logs in and nothing expires.
+ */
 export async function loadStateWithoutKeys(database: Database): Promise<AppliedState> {
   const clock = { now: () => 0 }
   const random = { below: () => 0, bytes: (count: number) => Buffer.alloc(count) }
@@ -97,17 +100,20 @@ type RequestRange = Pick<DeleteRangeRequest, 'key' | 'range_end'>
 interface AffectedKeys {
   readonly keys: Set<string>
   readonly intervals: Interval[]
-  /** Revoking a lease deletes its keys, and who may use it depends on them. */
+  /**
+   * Whether a request uses a lease. Revoking a lease deletes its keys, and permission to use it
+   * depends on them.
+   */
   usesLease: boolean
 }
 
-/** The newest record of each key that is there, in order of revisions. */
+/** Returns the newest record of each affected key that exists, in revision order. */
 async function readNewestRecords(
   affected: AffectedKeys,
   records: Records,
 ): Promise<Iterable<Item>> {
   const { keys, intervals, usesLease } = affected
-  // In the order of the last change, since each change puts its key at the end.
+  // The map stays in revision order, because each change deletes its key and inserts it again.
   const newest = new Map<string, Item>()
   if (keys.size === 0 && intervals.length === 0 && !usesLease) return []
   for await (const block of records.blocks()) {
@@ -122,7 +128,7 @@ async function readNewestRecords(
       if (revisionAt(records, block, index).tombstone) continue
       if (!isAffected && keyValueAt(records, block, index).lease === 0n) continue
       const [keyStart, valueStart] = [block.keyStart(index), block.valueStart(index)]
-      // Copies: the page of a small value is much larger.
+      // Copy the bytes, because a view of a small value would retain its whole page.
       newest.set(key, {
         key: Buffer.from(bytes.subarray(keyStart, valueStart)),
         value: Buffer.from(bytes.subarray(valueStart, block.valueEnd(index))),
@@ -158,7 +164,9 @@ function addPutKey({ key, lease }: PutRequest, affected: AffectedKeys): void {
   if (lease !== '0') affected.usesLease = true
 }
 
-/** No end stands for a single key, one of one NUL byte for the last key. */
+/**
+ * Adds a key range. An empty `range_end` means the single key, and a NUL byte means no upper bound.
+ */
 function addRange({ key, range_end: end }: RequestRange, affected: AffectedKeys): void {
   if (end.length === 0) affected.keys.add(key.toString('latin1'))
   else

@@ -1,13 +1,14 @@
-// restore.ts: makes the data directory of a new member from a snapshot file. Run for every member
-// with the same snapshot and the same cluster text, it makes one new cluster with the old data and
-// nothing of the old membership.
+// This module creates the data directory of a new member from a snapshot file. Running it for every
+// member, with the same snapshot and the same --initial-cluster, creates a new cluster that has the
+// old data and none of the old membership.
 //
-//     DATA/member/snap/db                    rebuilt from the snapshot, compact
-//     DATA/member/snap/TERM-INDEX.snap       who the members are, for etcd 3.4 to 3.6
-//     DATA/member/wal/0-0.wal                one entry a member, all committed
+//     DATA/member/snap/db                    rebuilt from the snapshot, defragmented
+//     DATA/member/snap/TERM-INDEX.snap       the membership, for etcd 3.4 to 3.6
+//     DATA/member/wal/0-0.wal                one entry per member, all committed
 //
-// The digest is computed meanwhile, on another thread. Until it is known to be right, the new file
-// is no database. Whatever goes wrong, what was made is removed again.
+// The snapshot's digest is computed concurrently on another thread. The new file does not become a
+// valid database until the digest has been verified. On any failure, everything that was created is
+// removed.
 import path from 'node:path'
 import type { FileHandle, Files } from '../../platform/files.js'
 import { type Log, silentLog } from '../../platform/log.js'
@@ -30,19 +31,25 @@ import { SnapshotError } from './errors.js'
 import { rebuildDatabase } from './rebuild.js'
 
 export interface RestoreOptions extends BootstrapConfig {
-  /** Default NAME.etcd. */
+  /** The default is NAME.etcd. */
   dataDir?: string | undefined
-  /** Default DATA/member/wal. */
+  /** The default is DATA/member/wal. */
   walDir?: string | undefined
-  /** For a file that was copied from a data directory and has no digest. */
+  /** Skips the digest check, for a file that was copied from a data directory and has no digest. */
   skipHashCheck: boolean
-  /** Added to the last revision, so that the new cluster's are above all that clients have seen. */
+  /**
+   * The amount to add to the last revision, so that the new cluster's revisions are above all that
+   * clients have seen.
+   */
   bumpRevision: number
-  /** Goes with bumpRevision: everything up to the new revision reads as compacted. */
+  /**
+   * Marks everything up to the new revision as compacted. It must be used together with
+   * `bumpRevision`.
+   */
   markCompacted: boolean
 }
 
-/** The values that flags have when they are not given. */
+/** The default values of the restore flags. */
 export const restoreDefaults: RestoreOptions = {
   name: 'default',
   initialCluster: 'default=http://localhost:2380',
@@ -55,11 +62,11 @@ export const restoreDefaults: RestoreOptions = {
 
 interface RestoreDeps {
   files: Files
-  /** Default: nothing is told. */
+  /** By default nothing is logged. */
   log?: Log
-  /** Bytes of the database read so far, and how many there are. */
+  /** Reports how many bytes of the database have been read, and its total size. */
   progress?: (done: { readBytes: number; totalBytes: number }) => void
-  /** Gives up, removes what was made, and rejects with the signal's reason. */
+  /** Aborts the restore, which removes what it created and rejects with the signal's reason. */
   signal?: AbortSignal
 }
 
@@ -71,7 +78,10 @@ export interface RestoredMember {
   members: readonly MemberRecord[]
 }
 
-/** The one check of flags that is an error of usage (exit code 128), or undefined. */
+/**
+ * Returns an error message unless `bumpRevision` and `markCompacted` are both set or both unset.
+ * This is the only flag check that is a usage error (exit code 128).
+ */
 export function bumpProblem(options: RestoreOptions): string | undefined {
   const { bumpRevision, markCompacted } = options
   const isComplete = bumpRevision > 0 === markCompacted
@@ -107,7 +117,8 @@ export async function restoreSnapshot(
   } catch (thrown) {
     const error = originalError(thrown)
     await removeUnfinished(paths, deps.files)
-    // It says of a damaged file what etcd's tools say, whichever page shows the damage first.
+    // For a damaged file, report the digest mismatch as etcd's tools do, even if a damaged page was
+    // noticed first.
     await verified
     const isSystemError =
       error instanceof Error && 'code' in error && typeof error.code === 'string'
@@ -130,7 +141,7 @@ interface RestorePaths {
   readonly dataDir: string
   readonly snapDir: string
   readonly walDir: string
-  /** Empty, but it was there before and stays. */
+  /** Whether the data directory already existed (empty). If so, it is kept after a failure. */
   readonly hadDataDir: boolean
 }
 
@@ -173,7 +184,7 @@ const logFields = (file: string, paths: RestorePaths): RestoreLogJson => ({
   hadDataDir: paths.hadDataDir,
 })
 
-/** Undefined when there is no such directory. */
+/** Lists a directory, or returns undefined if it does not exist. */
 async function listIfExists(dir: string, files: Files): Promise<string[] | undefined> {
   try {
     return (await files.exists(dir)) ? await files.list(dir) : undefined
@@ -250,12 +261,12 @@ async function writeDataDir(
 const confStateOfVoters = (members: readonly MemberRecord[]): ConfState =>
   ConfState.fromPartial({ voters: members.map(({ id }) => id) })
 
-/** A member publishes its name itself, when it starts. */
+/** A member publishes its own name when it starts. */
 const withoutName = ({ id, peerUrls, isLearner }: MemberRecord) => ({ id, peerUrls, isLearner })
 
 async function removeUnfinished(paths: RestorePaths, files: Files): Promise<void> {
   const { dataDir, walDir, hadDataDir } = paths
   await files.remove(hadDataDir ? path.join(dataDir, 'member') : dataDir)
-  // Nothing was there before, or freePlace() would have refused.
+  // This is safe: `resolveTargetPaths` has checked that the directory did not exist.
   await files.remove(walDir)
 }

@@ -1,18 +1,17 @@
-// save.ts: stores a snapshot stream as a file. It is written beside the target as FILE.part,
-// checked against the digest at its own end, synced and renamed, so that FILE is always a whole
-// snapshot.
+// This module saves a snapshot stream as a file. The stream is written to FILE.part, checked
+// against the digest at its end, synced and renamed, so that FILE is always a complete snapshot.
 import path from 'node:path'
 import type { FileHandle, Files } from '../../platform/files.js'
 import { formatSystemError, originalError } from '../../platform/system-error.js'
 import { digestMismatchMessage, StreamingDigest } from './digest.js'
 import { SnapshotError } from './errors.js'
 
-/** The part of Maintenance.Snapshot's answer that counts here. */
+/** The fields of a Maintenance.Snapshot response that are used here. */
 export interface SnapshotBlob {
   blob: Uint8Array
-  /** Bytes still to come after this blob, as the server says; decimal. */
+  /** The number of bytes that follow this blob according to the server, in decimal. */
   remaining_bytes: string
-  /** Storage version of the server; empty before 3.6. */
+  /** The storage version of the server; empty before etcd 3.6. */
   version: string
 }
 
@@ -22,13 +21,13 @@ export interface SaveProgress {
 }
 
 export interface SavedSnapshot {
-  /** Of the file, digest included. */
+  /** The size of the file, including the digest. */
   sizeBytes: number
-  /** Storage version the server named, or the empty string. */
+  /** The storage version that the server reported, or the empty string. */
   version: string
 }
 
-/** Where a snapshot goes that is not to become a file: `-` on the command line. */
+/** A destination other than a file, such as standard output (`-` on the command line). */
 export interface SnapshotTarget {
   write(data: Uint8Array): Promise<void>
 }
@@ -38,12 +37,13 @@ export interface SaveOptions {
   progress?: (progress: SaveProgress) => void
 }
 
-/** Blobs have 32 KiB at most; a write should be worth its call. */
+/** Blobs are at most 32 KiB, so they are combined into writes of this size to save system calls. */
 const writeBytes = 1024 * 1024
 
 /**
- * Stores the stream in a file, or hands it to a target as it comes. An error of the stream itself
- * is passed on; all others are SnapshotErrors. Either way nothing is left of the file.
+ * Saves the stream to a file, or passes it to a `SnapshotTarget` as it arrives. An error of the
+ * stream itself is rethrown; all others are SnapshotErrors. In both cases the partial file is
+ * removed.
  */
 export async function saveSnapshot(
   blobs: AsyncIterable<SnapshotBlob>,
@@ -68,7 +68,10 @@ export async function saveSnapshot(
   }
 }
 
-/** What a failed attempt left behind is written over, never anything but a file. */
+/**
+ * Opens the partial file. One left by a failed attempt is overwritten, but only if it is a regular
+ * file.
+ */
 async function openPartFile(files: Files, partFile: string): Promise<FileHandle> {
   const opened = files.open(partFile, 'create').catch(async (error: NodeJS.ErrnoException) => {
     if (error.code !== 'EEXIST') throw error
@@ -102,7 +105,7 @@ async function receiveToFile(
   }
 }
 
-/** Hands a stream on and checks it against the digest at its end. */
+/** Forwards a stream to `target` and checks it against the digest at its end. */
 export async function receiveSnapshot(
   blobs: AsyncIterable<SnapshotBlob>,
   target: SnapshotTarget,
@@ -124,13 +127,13 @@ export async function receiveSnapshot(
   return { sizeBytes: digest.sizeBytes, version }
 }
 
-/** Copies blobs together and keeps one write under way while the next ones arrive. */
+/** Copies blobs into larger buffers, and keeps one write in flight while the next blobs arrive. */
 class BatchWriter implements SnapshotTarget {
   readonly #handle: FileHandle
   readonly #file: string
   #batch = Buffer.allocUnsafeSlow(writeBytes)
   #batchBytes = 0
-  /** Is being written, or was. */
+  /** The buffer of the current or the last write. */
   #spareBatch = Buffer.allocUnsafeSlow(writeBytes)
   #position = 0
   #writing: Promise<void> = Promise.resolve()
@@ -150,13 +153,13 @@ class BatchWriter implements SnapshotTarget {
     }
   }
 
-  /** Returns when everything is written. */
+  /** Resolves when everything has been written. */
   async flush(): Promise<void> {
     await this.#startWrite()
     await this.#writing
   }
 
-  /** Returns when no write is under way, whatever became of it. */
+  /** Resolves when no write is in flight, whether or not the last one succeeded. */
   async idle(): Promise<void> {
     await this.#writing.catch(() => {})
   }
@@ -170,7 +173,7 @@ class BatchWriter implements SnapshotTarget {
     const formatError = (error: unknown) =>
       `could not write snapshot: ${formatSystemError('write', this.#file, error)}`
     this.#writing = wrapErrors(this.#handle.write([batch], position), formatError)
-    this.#writing.catch(() => {}) // Seen by the next await of it.
+    this.#writing.catch(() => {}) // The rejection is handled by the next await of `#writing`.
   }
 }
 

@@ -1,7 +1,7 @@
-// set-password.ts: a new password for a user of a member that does not run, for when nobody knows
-// root's any more. Only the hash changes. The auth revision stays: the other members count it, too,
-// and would refuse what this one lets through. They keep the old password until somebody changes it
-// through this member.
+// This module sets a user's password in the database of a stopped member, for when the root
+// password has been lost. Only the password hash changes. The auth revision stays the same, because
+// the other members track it too and would reject requests that this member accepts. They keep the
+// old password until it is changed again through this member.
 
 import type { Files } from '../../platform/files.js'
 import { silentLog } from '../../platform/log.js'
@@ -17,17 +17,20 @@ import { rewriteDatabase, type StoppedMemberDeps, withLockedDatabase } from './s
 interface PasswordChange {
   user: string
   password: string
-  /** Absent: inside of the data directory. */
+  /** The default is the WAL directory inside the data directory. */
   walDir?: string | undefined
 }
 
 interface SetPasswordResult {
   memberCount: number
-  /** Undefined where the log does not say which member this is. */
+  /** This member's own record, or undefined if the WAL does not identify one of the members. */
   localMember: MemberRecord | undefined
 }
 
-/** Throws SnapshotError, DataDirError for a member that runs, CorruptionError for damage. */
+/**
+ * Sets the password. Throws SnapshotError, DataDirError if the member is running, or
+ * CorruptionError for damaged files.
+ */
 export async function setPassword(
   dataDir: string,
   { user, password, walDir = `${dataDir}/member/wal` }: PasswordChange,
@@ -64,7 +67,7 @@ export async function setPassword(
   })
 }
 
-/** The log may change the user once more. */
+/** Throws if there is no WAL. It has to be checked, because it may change the user again. */
 async function checkWalExists(walDir: string, files: Files): Promise<void> {
   const names = (await files.exists(walDir)) ? await files.list(walDir) : []
   if (names.some((name) => name.endsWith('.wal'))) return

@@ -1,5 +1,6 @@
-// status.ts: what a snapshot file holds, in figures, after a check of every page. One pass over the
-// file; memory grows only with the number of user keys, by 13 to 19 bytes each.
+// This module computes the statistics of `snapshot status`, checking every page of the file as it
+// goes. It makes one pass over the file, and its memory grows only with the number of user keys, by
+// 13 to 19 bytes each.
 import type { Files } from '../../platform/files.js'
 import { formatSystemError } from '../../platform/system-error.js'
 import { checkDatabase, type DatabaseCheckResult } from '../../storage/bbolt/check.js'
@@ -13,19 +14,22 @@ import { createLeafCounter, type Progress } from './progress.js'
 import { findUserKey } from './record.js'
 
 export interface SnapshotStatus {
-  /** CRC-32C over names, keys and values of all buckets. */
+  /** The CRC-32C of the names, keys and values of all buckets. */
   hash: number
-  /** Of the last record in `key`, 0 when there is none. */
+  /** The revision of the last record in the `key` bucket, or 0 if there is none. */
   revision: number
-  /** Live user keys, as etcd 3.6 and later count. */
+  /** The number of live user keys, as etcd 3.6 and later count them. */
   totalKey: number
-  /** Used pages × page size; the digest is not counted. */
+  /** The number of used pages times the page size. The digest is not counted. */
   totalSize: number
-  /** Storage version, or the empty string before 3.6. */
+  /** The storage version, or the empty string before etcd 3.6. */
   version: string
 }
 
-/** Throws CorruptionError or SnapshotError for a file that is not sound. */
+/**
+ * Returns the statistics of a snapshot file. Throws CorruptionError or SnapshotError if the file is
+ * damaged.
+ */
 export async function snapshotStatus(
   file: string,
   options: { files: Files; progress?: Progress },
@@ -61,13 +65,15 @@ function integrityError({ findings, findingCount }: DatabaseCheckResult): Snapsh
   return new SnapshotError([title, ...findings.map(({ message }) => message)].join('\n'))
 }
 
-/** Counts what the check passes by. */
+/** Accumulates the statistics from the buckets and leaves that the integrity check visits. */
 class StatusCollector {
   #hash = 0
   #revision = 0
   #version = ''
   #bucket = ''
-  /** 1 for a key whose last record is a put, 0 after a deletion. */
+  /**
+   * Holds 1 for a key whose last record is a put, and 0 for one whose last record is a deletion.
+   */
   readonly #isLive = new KeyTable((length) => new Uint8Array(length))
 
   startBucket(name: Buffer): void {
@@ -95,7 +101,7 @@ class StatusCollector {
   #addRecords(leaf: Leaf): void {
     const { bytes } = leaf
     for (let index = 0; index < leaf.count; index++) {
-      // Not valueStart() and valueEnd(), which look up again what is known here.
+      // Avoid valueStart() and valueEnd(), which would look up offsets that are already known here.
       const keyStart = leaf.keyStart(index)
       const valueStart = keyStart + leaf.keySize(index)
       const revision = decodeRevision(bytes, keyStart, valueStart)

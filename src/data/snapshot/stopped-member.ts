@@ -1,9 +1,8 @@
-// stopped-member.ts: work on the database of a member that does not run. The database is written
-// anew beside the old one, as small as its contents, and takes its place when it is on disk. The
-// log is not touched.
+// This module modifies the database of a stopped member. It writes a new, defragmented database
+// next to the old one, and renames it into place once it is on disk. The WAL is not touched.
 //
-//     DATA/member/tsctl.lock     keeps others out meanwhile
-//     DATA/member/snap/db        what is written anew
+//     DATA/member/tsctl.lock     keeps other processes out in the meantime
+//     DATA/member/snap/db        the file that is rewritten
 import path from 'node:path'
 import type { Clock } from '../../platform/clock.js'
 import type { Files } from '../../platform/files.js'
@@ -17,19 +16,22 @@ import { SnapshotError } from './errors.js'
 export interface StoppedMemberDeps {
   files: Files
   clock: Clock
-  /** How long to wait for a process that uses the directory; absent: not at all. */
+  /** How long to wait for another process to release the directory. The default is not to wait. */
   timeoutMs?: number
   progress?: (amount: { doneBytes: number; totalBytes: number }) => void
-  /** Gives up and leaves everything as it was. */
+  /** Aborts the operation and leaves everything unchanged. */
   signal?: AbortSignal
 }
 
-/** Between two looks at a directory in use. */
+/** The interval between attempts to lock a directory that is in use. */
 const lockRetryMs = 100
 
 const databasePath = (dataDir: string): string => `${dataDir}/member/snap/db`
 
-/** Sizes in bytes. @throws SnapshotError, DataDirError if the member runs, CorruptionError */
+/**
+ * Defragments the database, and returns its size in bytes before and after. Throws SnapshotError,
+ * CorruptionError, or DataDirError if the member is running.
+ */
 export async function defragmentMember(
   dataDir: string,
   deps: StoppedMemberDeps,
@@ -44,7 +46,9 @@ export async function defragmentMember(
   })
 }
 
-/** Opens the database of a member that nobody else can start meanwhile. */
+/**
+ * Calls `action` with the member's database, holding a lock that keeps the member from starting.
+ */
 export async function withLockedDatabase<T>(
   dataDir: string,
   deps: StoppedMemberDeps,
@@ -64,10 +68,13 @@ export async function withLockedDatabase<T>(
   }
 }
 
-/** Other items in the place of those of a bucket, which has to be a small one. */
+/**
+ * Functions that replace the items of a bucket, by bucket name. The bucket must be small enough to
+ * fit in memory.
+ */
 export type BucketChanges = Readonly<Record<string, (items: readonly Item[]) => readonly Item[]>>
 
-/** Writes the database anew. */
+/** Rewrites the database, applying `changes`. */
 export async function rewriteDatabase(
   database: Database,
   { files, progress, signal }: StoppedMemberDeps,
@@ -99,12 +106,12 @@ export async function rewriteDatabase(
 }
 
 async function replaceDatabase(file: string, buckets: readonly BucketStream[], files: Files) {
-  // etcd removes files of this name when it starts, so nothing is left behind for good.
+  // etcd removes files with this name at startup, so a crash leaves nothing behind permanently.
   const tempFile = `${file}.tmp.1`
   await files.remove(tempFile)
   try {
     await createDatabase(tempFile, buckets, { files })
-    // The member runs as somebody else than the person who repairs it.
+    // The member usually runs as a different user than the one who repairs it.
     await files.copyOwner?.(file, tempFile)
     await files.rename(tempFile, file)
     await files.syncDir(path.dirname(file))
@@ -115,7 +122,7 @@ async function replaceDatabase(file: string, buckets: readonly BucketStream[], f
   }
 }
 
-/** The function returned gives the directory free. */
+/** Locks the data directory, and returns a function that unlocks it. */
 async function lockDataDir(
   dataDir: string,
   { files, clock, timeoutMs = 0, signal }: StoppedMemberDeps,

@@ -1,6 +1,6 @@
-// verify.ts: everything that can be said for or against a snapshot file without a server: digest,
-// both metas, every page, every record and every setting in the other buckets. Findings are listed,
-// not thrown, so that one run tells the whole story.
+// This module runs every check on a snapshot file that is possible without a server: the digest,
+// both meta pages, every page, every record, and every item in the metadata buckets. Problems are
+// collected instead of thrown, so that one run reports them all.
 import type { Files } from '../../platform/files.js'
 import { formatSystemError } from '../../platform/system-error.js'
 import { checkDatabase } from '../../storage/bbolt/check.js'
@@ -24,22 +24,25 @@ import { decodeRecord } from './record.js'
 interface SnapshotFinding {
   file: string
   offset: number
-  /** What is wrong, with what was expected. */
+  /** A description of what is wrong and what was expected. */
   what: string
 }
 
 export interface SnapshotReport {
-  /** `missing` is no damage: a copy of member/snap/db has none. */
+  /**
+   * The state of the digest. `missing` does not mean damage: a copy of member/snap/db has no
+   * digest.
+   */
   digest: 'valid' | 'wrong' | 'missing'
-  /** The first ones. */
+  /** The first findings, up to a limit of 100. */
   findings: readonly SnapshotFinding[]
-  /** All of them. */
+  /** The total number of findings. */
   findingCount: number
 }
 
 const findingsMax = 100
 
-/** Throws SnapshotError only when the file cannot be opened at all. */
+/** Verifies a snapshot file. Throws SnapshotError only if the file cannot be opened at all. */
 export async function verifySnapshot(
   file: string,
   options: { files: Files; progress?: Progress },
@@ -79,8 +82,8 @@ async function verifyContent(
     content.finish()
   } catch (error) {
     if (!(error instanceof CorruptionError)) throw error
-    // Without a meta that counts there is no database. A damaged one has been reported, but a
-    // sound one can speak of more pages than there are.
+    // Without a usable meta page the database cannot be opened. A damaged meta page has already
+    // been reported, but an intact one can claim more pages than the file has.
     if (!report.has(error)) report.addCorruption(error)
   }
 }
@@ -115,7 +118,9 @@ class FindingCollector {
     if (this.findings.length < findingsMax) this.findings.push({ file: this.#file, offset, what })
   }
 
-  /** Before findings that were added while this one was not known yet. */
+  /**
+   * Inserts a finding at `index`, before those that were added while it was still being determined.
+   */
   insert(index: number, { offset, what }: { offset: number; what: string }): void {
     this.count++
     this.findings.splice(index, 0, { file: this.#file, offset, what })
@@ -131,13 +136,13 @@ class FindingCollector {
     return this.findings.some((finding) => finding.offset === offset && finding.what === what)
   }
 
-  /** Findings that were counted but not kept. */
+  /** Counts findings whose details were not kept. */
   addOmitted(count: number): void {
     this.count += count
   }
 }
 
-/** Looks at the items of each bucket as they pass by. */
+/** Validates the items of each bucket as the page check visits them. */
 class ContentChecker {
   readonly #report: FindingCollector
   readonly #missingBuckets = new Set<string>(bucketNames)
@@ -177,7 +182,7 @@ class ContentChecker {
     if (main < last.main || (main === last.main && sub <= last.sub)) {
       return `${label} comes after ${last.main}/${last.sub}`
     }
-    // What a bumped revision leaves behind.
+    // A bumped revision leaves an empty marker record.
     if (value.length === 0) return undefined
     const record = decodeRecord(value)
     if (record === undefined) return `${label} does not decode`

@@ -1,6 +1,7 @@
-// agreed-members.ts: who the members are by the log of one of them. etcd up to 3.5 goes by the
-// newest .snap file and what the log changed since; from 3.6 on it goes by the `members` of the
-// database. Where a bug made the two differ, members change by themselves with an upgrade.
+// This module derives the cluster membership from one member's WAL. etcd up to 3.5 uses the newest
+// .snap file plus the later configuration changes in the WAL; etcd 3.6 and later use the `members`
+// bucket of the database. If a bug has made the two differ, the membership changes unexpectedly
+// during an upgrade.
 
 import type { Files } from '../../platform/files.js'
 import { ConfChange, ConfChangeType, type Entry, EntryType } from '../../protocol/etcd/gen/raft.js'
@@ -12,8 +13,8 @@ import type { SnapshotPosition } from '../../storage/wal/record.js'
 export type WalMember = Pick<MemberRecord, 'id' | 'peerUrls' | 'isLearner'>
 
 /**
- * The members at a snapshot that the log has a record of. Undefined: its .snap file is damaged or
- * lost, and the record does not name them either, as up to etcd 3.4.
+ * Returns the members at a snapshot that the WAL has a record of. Returns undefined if the .snap
+ * file is damaged or missing and the record has no `confState` either, as in etcd 3.4 and earlier.
  */
 export async function membersAtSnapshot(
   snapDir: string,
@@ -34,7 +35,10 @@ export async function membersAtSnapshot(
   return [...confState.voters.map(toMember(false)), ...confState.learners.map(toMember(true))]
 }
 
-/** `entries` are those behind the snapshot, in their order. */
+/**
+ * Applies the configuration changes in `entries`, the log entries after the snapshot in order, to
+ * the members at the snapshot.
+ */
 export function applyConfChanges(
   initialMembers: readonly WalMember[],
   entries: readonly Entry[],
@@ -48,7 +52,7 @@ export function applyConfChanges(
     const change = decodeMember(context.toString())
     const existing = members.get(id)
     const isLearner = type === ConfChangeType.ConfChangeAddLearnerNode
-    // A promotion and an update say of the rest only what they were asked for.
+    // A promotion or an update carries only the fields that it changes.
     if (change?.promote && existing) members.set(id, { ...existing, isLearner: false })
     else if (type === ConfChangeType.ConfChangeUpdateNode && existing) {
       members.set(id, { ...existing, peerUrls: change?.peerUrls ?? existing.peerUrls })

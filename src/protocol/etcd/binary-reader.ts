@@ -1,6 +1,7 @@
-// binary-reader.ts: reads the fields of messages for the generated codecs. Each request is read
-// with it, some more than once, and the reader that comes with the library of the codecs makes four
-// objects before it reads the first byte, and numbers of 64 bits by way of a bigint.
+// `BinaryReader` reads protobuf fields for the generated codecs. It replaces the protobuf library's
+// reader, which allocates four objects before it reads the first byte and converts every 64-bit
+// integer through a bigint. That cost matters because every request is decoded, some more than
+// once.
 import { readVarint, readVarint64, varintEnd } from './varint.js'
 
 const startGroupWireType = 3
@@ -18,7 +19,7 @@ export class BinaryReader {
     this.len = bytes.length
   }
 
-  /** Its lower 32 bits. */
+  /** Reads a varint and returns its lower 32 bits. */
   uint32(): number {
     const first = this.buf[this.pos] as number
     if (first < 0x80) {
@@ -63,14 +64,17 @@ export class BinaryReader {
     return String(this.tryReadSafeInteger() ?? this.uint64())
   }
 
-  /** Of 64 bits. @throws Error for one that is negative, or that a number cannot hold exactly. */
+  /**
+   * Reads a 64-bit varint as a number.
+   * @throws Error if the value is negative or is not a safe integer.
+   */
   safeInteger(): number {
     const value = this.tryReadSafeInteger()
     if (value === undefined) throw new Error('a number that is negative or above 2^53')
     return value
   }
 
-  /** A view of what is read. */
+  /** Reads a length-delimited field and returns a view of the input, not a copy. */
   bytes(): Buffer {
     const from = this.skipDelimited()
     return this.buf.subarray(from, this.pos)
@@ -82,8 +86,9 @@ export class BinaryReader {
   }
 
   /**
-   * Passes over a field that its message does not know. Groups may be nested as deeply as they are:
-   * a limit is for those who let messages in, as what is in the log has to be read.
+   * Skips a field that the message type does not define. Group nesting is not limited here, because
+   * entries that are already in the log must stay readable; a limit belongs in the code that
+   * accepts new messages.
    */
   skip(wireType: number): void {
     if (wireType === 0) this.pos = this.findVarintEnd()
@@ -103,7 +108,10 @@ export class BinaryReader {
     }
   }
 
-  /** Behind a length and what it counts; returns where that begins. */
+  /**
+   * Advances past a length prefix and its content, and returns the offset at which the content
+   * starts.
+   */
   private skipDelimited(): number {
     const length = this.uint32()
     const from = this.pos
@@ -112,7 +120,10 @@ export class BinaryReader {
     return from
   }
 
-  /** Undefined, and not read: it is too large to be exact, or negative. */
+  /**
+   * Reads a varint as a number. If the value is negative or is not a safe integer, returns
+   * undefined without advancing.
+   */
   private tryReadSafeInteger(): number | undefined {
     const end = this.findVarintEnd()
     const value = readVarint(this.buf, this.pos, end)

@@ -1,11 +1,15 @@
-// change.ts: an event of a watch, read in place from the bytes of its Event.
+// This module reads a watch event as a `Change`, directly from the bytes of its protobuf `Event`
+// and without copying them.
 import { type Change, KeyValueView } from './key-value-view.js'
 import { type FieldSpan, locateField } from './wire.js'
 
 const eventTag = { type: 0x08, kv: 0x12, previous: 0x1a } as const
 const deleteEventType = 1
 
-/** Throws RangeError for bytes that are no Event. */
+/**
+ * Parses the encoded `Event` that lies between the offsets `from` and `to` of `message`.
+ * @throws RangeError if the bytes are not a valid `Event`.
+ */
 export function parseChange(message: Buffer, from: number, to: number): Change {
   const field: FieldSpan = { tag: 0, from: 0, to: 0 }
   let isDeletion = false
@@ -32,7 +36,7 @@ class EventChange implements Change {
     this.previous = previous
   }
 
-  /** Looked for when it is asked for, as all numbers of the pair. */
+  /** The revision of the change. Like all numeric fields of `kv`, it is decoded on access. */
   get revision(): number {
     return this.pair.modRevision
   }

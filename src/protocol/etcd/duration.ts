@@ -21,11 +21,11 @@ export function formatGoDuration(ns: bigint): string {
   return minutes < 60n ? minutesAndSeconds : `${minutes / 60n}h${minutesAndSeconds}`
 }
 
-/** The same for the milliseconds of a clock, which have fractions. */
+/** Formats a duration in milliseconds, which may be fractional, like `formatGoDuration`. */
 export const formatMilliseconds = (ms: number): string =>
   formatGoDuration(BigInt(Math.round(ms * 1e6)))
 
-/** value / unit, where unit is a power of ten, without trailing zeros. */
+/** Formats `value / unit` as a decimal without trailing zeros. `unit` must be a power of ten. */
 function formatDecimal(value: bigint, unit: bigint): string {
   const fractionDigits = unit.toString().length - 1
   const fraction = (value % unit).toString().padStart(fractionDigits, '0').replace(/0+$/, '')
@@ -80,7 +80,11 @@ export function unsignedDurationMs(text: string): number | undefined {
   return parsed.kind === 'valid' ? parsed.ms : undefined
 }
 
-/** Milliseconds, or text as in '30s' or '1h30m'. @throws TypeError */
+/**
+ * Converts a duration to milliseconds. It accepts a number of milliseconds or a string such as
+ * '30s' or '1h30m'.
+ * @throws TypeError if the string is not a valid duration.
+ */
 export function toMilliseconds(duration: number | string): number {
   const ms = typeof duration === 'number' ? duration : unsignedDurationMs(String(duration))
   if (ms !== undefined) return ms

@@ -1,13 +1,13 @@
-// exact-json.ts: JSON as Go reads and writes it, for the member records and the .snap files. Member
-// ids use all 64 bits, which JSON.parse rounds; here a whole number is a bigint. Objects become
-// Maps, so that a key such as "__proto__" is a key like any other.
+// This module reads and writes JSON as Go does, for member records and .snap files. Member IDs use
+// all 64 bits, which `JSON.parse` would round, so integers are parsed as bigints. Objects are
+// parsed into Maps, so that a key such as "__proto__" has no special meaning.
 
 export type Json = null | boolean | number | bigint | string | Json[] | Map<string, Json>
 
-/** Deeper nesting is refused, so that a crafted file cannot exhaust the stack. */
+/** Deeper nesting is rejected, so that a crafted file cannot overflow the stack. */
 const depthMax = 100
 
-/** The value that `text` holds, or undefined when `text` is not exactly one JSON value. */
+/** Parses `text`. Returns undefined unless it is exactly one JSON value. */
 export function parseJson(text: string): Json | undefined {
   const parser = new Parser(text)
   try {
@@ -19,9 +19,9 @@ export function parseJson(text: string): Json | undefined {
 }
 
 /**
- * A JSON string as Go's encoder writes it. It differs from JSON.stringify: <, > and & are escaped
- * (Go guards output that ends up in HTML), so are the two line separators of Unicode, and what is
- * not valid text becomes \ufffd in letters.
+ * Encodes `text` as a JSON string in the same way as Go. Unlike `JSON.stringify`, it escapes <, >
+ * and & (Go keeps its output safe for HTML) and the two Unicode line separators, and it replaces a
+ * lone surrogate with the escape sequence \ufffd.
  */
 export const encodeJsonString = (text: string): string =>
   `"${text.replace(charactersToEscape, escapeCharacter)}"`
@@ -39,8 +39,8 @@ function escapeCharacter(character: string): string {
 }
 
 /**
- * Tokens as sticky expressions: each matches at the cursor or not at all. What may stand inside a
- * string is left to JSON.parse, which throws a SyntaxError like the parser here.
+ * The token patterns are sticky, so each one matches only at the cursor. The contents of a string
+ * are validated by `JSON.parse`, which throws a SyntaxError just as `Parser` does.
  */
 const whitespacePattern = /[ \t\n\r]*/y
 const literalPattern = /null|true|false/y

@@ -1,15 +1,17 @@
-// fields.ts: writes fields of protobuf messages by hand, where the generated code would take too
-// long or be too much to load. A tag is the number of the field times eight, plus 2 if a length
-// and bytes follow, 0 if a number does. Who writes returns the offset behind what it wrote.
+// This module writes protobuf fields by hand, for cases in which the generated codecs are too slow
+// to run or to load. A tag is the field number times eight, plus 2 for a length-delimited field or
+// 0 for a varint. Each `write` function returns the offset just past the bytes that it wrote.
 import { varintSize, writeVarint } from './varint.js'
 
-/** Up to this length a loop copies faster than a call into the engine. */
+/** Up to this many bytes, a loop copies faster than `Uint8Array.set`. */
 const loopCopyBytesMax = 32
 
+/** Returns the encoded size of a length-delimited field that has `length` bytes of content. */
 export function fieldSize(length: number, tag = 2): number {
   return (tag < 0x80 ? 1 : varintSize(tag)) + varintSize(length) + length
 }
 
+/** Writes a length-delimited field. */
 export function writeField(
   target: Uint8Array,
   offset: number,
@@ -22,14 +24,18 @@ export function writeField(
   else start = writeVarint(target, offset, tag)
   start = writeVarint(target, start, size)
   if (size > loopCopyBytesMax) target.set(bytes, start)
-  else for (let i = 0; i < size; i++) target[start + i] = bytes[i] as number // i < size
+  // `i < size`, so the byte exists.
+  else for (let i = 0; i < size; i++) target[start + i] = bytes[i] as number 
   return start + size
 }
 
-/** An encoded message that copies itself into another: a stored pair, or its beginning. */
+/**
+ * An encoded message that can copy itself into an enclosing message, such as a stored key-value or
+ * a prefix of its bytes.
+ */
 export interface EncodedMessage {
   readonly size: number
-  /** Returns the offset behind the copy. */
+  /** Copies the message to `target` and returns the offset just past the copy. */
   copyTo(target: Buffer, offset: number): number
 }
 
@@ -43,7 +49,10 @@ export function writeMessageField(
   return message.copyTo(target, writeVarint(target, offset + 1, message.size))
 }
 
-/** Size of a number's field with a tag of one byte; zero is left out. */
+/**
+ * Returns the encoded size of a varint field that has a one-byte tag. A field whose value is zero
+ * is omitted.
+ */
 export function numberFieldSize(value: number): number {
   return value === 0 ? 0 : 1 + varintSize(value)
 }
@@ -59,6 +68,7 @@ export function writeNumberField(
   return writeVarint(target, offset + 1, value)
 }
 
+/** Encodes a length-delimited field. It takes the field number, not the tag. */
 export function encodeBytesField(fieldNumber: number, content: Uint8Array): Buffer {
   const tag = fieldNumber * 8 + 2
   const field = Buffer.allocUnsafe(fieldSize(content.length, tag))
@@ -66,7 +76,7 @@ export function encodeBytesField(fieldNumber: number, content: Uint8Array): Buff
   return field
 }
 
-/** `value` is a safe integer >= 0. */
+/** Encodes a varint field. `value` must be a non-negative safe integer. */
 export function encodeNumberField(tag: number, value: number): Buffer {
   const field = Buffer.alloc(numberFieldSize(value))
   writeNumberField(field, 0, tag, value)

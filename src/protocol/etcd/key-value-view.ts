@@ -1,17 +1,21 @@
-// pair.ts: one key with its value and revisions, read in place from the bytes of its KeyValue. A
-// listing has millions of them: to decode each into a message would take longer than to fetch it.
+// `KeyValueView` reads a key, its value and its revisions directly from the bytes of an encoded
+// `KeyValue`. A listing can have millions of keys, and decoding each one into a message object
+// would take longer than fetching it.
 import { readVarint, readVarint64, writeVarint } from './varint.js'
 import { type FieldSpan, keyValueTag, locateField, locateKeyValue, rangeTag } from './wire.js'
 
 const field: FieldSpan = { tag: 0, from: 0, to: 0 }
 
-/** Keeps all of `bytes` in memory: whoever stores pairs for long stores copies. */
+/**
+ * A view of one encoded `KeyValue`. It keeps all of `bytes` in memory, so callers that hold
+ * key-values for long should store copies.
+ */
 export class KeyValueView {
   readonly bytes: Buffer
-  /** Where the KeyValue stands in `bytes`. */
+  /** The start offset of the `KeyValue` in `bytes`; `to` is its end offset. */
   from: number
   to: number
-  /** Bytes of the value, also where the value itself was left out. */
+  /** The size of the value in bytes, even if the value itself was omitted. */
   valueSize: number
   keyFrom = 0
   keyTo = 0
@@ -19,8 +23,9 @@ export class KeyValueView {
   valueTo = 0
 
   /**
-   * Reads the KeyValue in `bytes` from `from` to `to`. `valueSize` is given where the value was
-   * left out. Throws RangeError for bytes that are no KeyValue.
+   * Reads the `KeyValue` that lies between the offsets `from` and `to` of `bytes`. Pass `valueSize`
+   * if the value was omitted.
+   * @throws RangeError if the bytes are not a valid `KeyValue`.
    */
   constructor(bytes: Buffer, from: number, to: number, valueSize?: number) {
     this.bytes = bytes
@@ -30,7 +35,10 @@ export class KeyValueView {
     this.valueSize = valueSize ?? this.valueTo - this.valueFrom
   }
 
-  /** Reads another KeyValue of the same bytes, for whoever looks at many and keeps few. */
+  /**
+   * Points this view at another `KeyValue` in the same buffer. This saves allocations for callers
+   * that scan many key-values and keep few.
+   */
   move(from: number, to: number): void {
     this.from = from
     this.to = to
@@ -46,33 +54,35 @@ export class KeyValueView {
     return this.bytes.subarray(this.valueFrom, this.valueTo)
   }
 
-  /** Of key and value. */
+  /** The combined size of the key and the value. */
   get sizeBytes(): number {
     return this.keyTo - this.keyFrom + this.valueSize
   }
 
-  /** 0 where the source does not know it. */
+  /** The revision at which the key was created, or 0 if the data source does not record it. */
   get createRevision(): number {
     return this.#readNumber(keyValueTag.createRevision)
   }
 
-  /** 0 where the source does not know it. */
+  /**
+   * The revision at which the key was last modified, or 0 if the data source does not record it.
+   */
   get modRevision(): number {
     return this.#readNumber(keyValueTag.modRevision)
   }
 
-  /** 0 where the source does not know it. */
+  /** The version of the key, or 0 if the data source does not record it. */
   get version(): number {
     return this.#readNumber(keyValueTag.version)
   }
 
-  /** 0n: none. */
+  /** The ID of the key's lease, or 0n if it has none. */
   get lease(): bigint {
     this.#locateField(keyValueTag.lease)
     return readVarint64(this.bytes, field.from, field.to)
   }
 
-  /** All of these in one pass: each getter makes one of its own. */
+  /** Returns all numeric fields in one pass over the bytes. Each getter makes a separate pass. */
   numbers(): { createRevision: number; modRevision: number; version: number; lease: bigint } {
     const numbers = { createRevision: 0, modRevision: 0, version: 0, lease: 0n }
     const { bytes } = this
@@ -87,13 +97,19 @@ export class KeyValueView {
     return numbers
   }
 
-  /** Revisions and versions are safe integers: a store cannot live to reach others. */
+  /**
+   * Reads a revision or a version. Both are safe integers, because no store lives long enough to
+   * exceed 2^53.
+   */
   #readNumber(tag: number): number {
     this.#locateField(tag)
     return readVarint(this.bytes, field.from, field.to)
   }
 
-  /** Most listings print no number. So they are looked for when they are asked for. */
+  /**
+   * Sets `field` to the span of the field with this tag. Numeric fields are located on demand
+   * because most listings do not print them.
+   */
   #locateField(tag: number): void {
     let [from, to] = [0, 0]
     for (let offset = this.from; offset < this.to; offset = field.to) {
@@ -107,9 +123,11 @@ export class KeyValueView {
   }
 }
 
-/** The RangeResponse that has these pairs and nothing else; their bytes are copied as they are. */
+/**
+ * Encodes a `RangeResponse` that contains only these key-values. Their bytes are copied unchanged.
+ */
 export function encodeRangeResponse(kvs: readonly KeyValueView[]): Buffer {
-  // A length takes five bytes at most.
+  // Each field needs one byte for its tag and at most five for its length.
   const sizeMax = kvs.reduce((sum, { from, to }) => sum + 6 + to - from, 0)
   const message = Buffer.allocUnsafe(sizeMax)
   let offset = 0
@@ -121,13 +139,16 @@ export function encodeRangeResponse(kvs: readonly KeyValueView[]): Buffer {
   return message.subarray(0, offset)
 }
 
-/** A put or a deletion. Of a deletion the pair has the key and nothing else. */
+/** A put or a deletion. For a deletion, `kv` contains only the key. */
 export interface Change {
   readonly revision: number
   readonly isDeletion: boolean
   readonly pair: KeyValueView
-  /** As it was before, where the watch asked for that. */
+  /** The key-value before the change, if the watch requested it. */
   readonly previous?: KeyValueView | undefined
-  /** Between which milliseconds since 1970 it happened, where somebody has written it down. */
+  /**
+   * The interval in which the change happened, in milliseconds since the Unix epoch, if it was
+   * recorded.
+   */
   readonly time?: { readonly from: number; readonly to: number }
 }

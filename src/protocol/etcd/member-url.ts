@@ -1,35 +1,38 @@
-// member-url.ts: URLs at which members of a cluster are reached, read by the rules of Go's net/url
-// and of etcd. Node's URL class has other rules: it takes `http://127.0.0.1:2380\x`, and refuses an
-// IPv6 address with a zone.
+// This module parses the URLs of cluster members by the rules of Go's net/url and of etcd. Node's
+// `URL` class follows different rules: it accepts `http://127.0.0.1:2380\x` and rejects an IPv6
+// address with a zone.
 //
-// A member of etcd parses the URLs in its data at every start, and panics when one is malformed.
-// Not every call of etcd checks the URLs that it stores. So each URL passes through here before it
+// An etcd member parses its stored URLs at every start and panics if one is malformed, yet not
+// every etcd RPC validates the URLs that it stores. Every URL is therefore validated here before it
 // is sent or stored.
 //
 //     http://user:secret@[fe80::1%25eth0]:2380        unix:///run/etcd.sock
 //            user        host             port               path
 //
-// Escapes stand for bytes. So the functions below memberUrl() work on strings that have one
-// character for each byte.
+// Percent escapes encode bytes, so the helpers of `parseMemberUrl` work on Latin-1 strings, which
+// have one character per byte.
 import { isIPv4, isIPv6 } from 'node:net'
 import { quoteGoString } from './quote.js'
 
 export interface MemberUrl {
   readonly scheme: 'http' | 'https' | 'unix' | 'unixs'
-  /** The URL as etcd writes it. The ids of members are computed from this text. */
+  /** The URL in etcd's normalized form. Member IDs are computed from this text. */
   readonly text: string
-  /** Without the brackets of an IPv6 address. */
+  /** The host, without the brackets around an IPv6 address. */
   readonly host: string
-  /** Digits, or nothing. */
+  /** The port as decimal digits, or an empty string if there is none. */
   readonly port: string
 }
 
-/** A URL that etcd refuses; the message is etcd's. */
+/** Reports a URL that etcd would reject, with etcd's error message. */
 export class MemberUrlError extends Error {
   override readonly name = 'MemberUrlError'
 }
 
-/** @throws MemberUrlError */
+/**
+ * Parses and normalizes a peer or client URL.
+ * @throws MemberUrlError if etcd would reject the URL.
+ */
 export function parseMemberUrl(input: string): MemberUrl {
   const url = input.replace(surroundingWhitespace, '')
   const {
@@ -64,14 +67,14 @@ const goQuote = (bytes: string): string => quoteGoString(Buffer.from(bytes, 'lat
 
 interface ParsedUrl {
   scheme: string
-  /** Host and port, decoded. */
+  /** The host and port, with escapes decoded. */
   hostPort: string
   path: string
-  /** The whole URL, each part escaped as Go escapes it. */
+  /** The whole URL, with each part escaped as Go escapes it. */
   normalized: string
 }
 
-/** Why a part is malformed; parsed() says of which URL. */
+/** Reports a malformed part of a URL. `parseUrl` adds the URL to the message. */
 class UrlPartError extends Error {}
 
 function parseUrl(url: string): ParsedUrl {
@@ -97,7 +100,7 @@ function parseWithoutFragment(url: string): ParsedUrl {
   const [beforeQuery, query] = cut(rest, '?')
   const suffix = query === undefined ? '' : `?${query}`
   if (!beforeQuery.startsWith('/')) {
-    // Go takes any text behind a scheme; it names no host.
+    // Go accepts any text after a scheme as an opaque URL, which has no host.
     if (scheme !== '')
       return { scheme, hostPort: '', path: '', normalized: `${scheme}:${beforeQuery}${suffix}` }
     if (/^[^/]*:/.test(beforeQuery)) {
@@ -115,7 +118,10 @@ function parseWithoutFragment(url: string): ParsedUrl {
   return { scheme, hostPort, path, normalized: `${scheme}:${slashes}${address}${suffix}` }
 }
 
-/** The text before and after the first `mark`; the latter is undefined without one. */
+/**
+ * Splits `text` at the first `separator`, like Go's strings.Cut. The second element is undefined if
+ * there is no separator.
+ */
 function cut(text: string, separator: string): [string, string | undefined] {
   const index = text.indexOf(separator)
   return index < 0 ? [text, undefined] : [text.slice(0, index), text.slice(index + 1)]
@@ -126,7 +132,8 @@ function decodeHostPort(hostPort: string, scheme: string): string {
   const close = hostPort.lastIndexOf(']')
   if (open > 0) throw new UrlPartError('invalid IP-literal')
   if (open === 0 && close < 0) throw new UrlPartError("missing ']' in host")
-  // Hosts of databases have colons, and Go lets them pass where nothing else is said about them.
+  // The hosts in database URLs can contain colons, so Go allows them for schemes other than http
+  // and https.
   const isStrict = scheme === 'http' || scheme === 'https'
   const colon = isStrict ? hostPort.indexOf(':') : hostPort.lastIndexOf(':')
   const port = open === 0 ? hostPort.slice(close + 1) : colon < 0 ? '' : hostPort.slice(colon)
@@ -134,7 +141,10 @@ function decodeHostPort(hostPort: string, scheme: string): string {
   return open === 0 ? `[${decodeIpLiteral(hostPort.slice(1, close))}]${port}` : decodeHost(hostPort)
 }
 
-/** What stands between brackets: an IPv6 address and perhaps, behind `%25`, a zone. */
+/**
+ * Decodes the text between the brackets of a host: an IPv6 address, optionally followed by `%25`
+ * and a zone.
+ */
 function decodeIpLiteral(text: string): string {
   const zoneIndex = text.indexOf('%25')
   const address = decodeHost(zoneIndex < 0 ? text : text.slice(0, zoneIndex))
@@ -147,7 +157,7 @@ function decodeIpLiteral(text: string): string {
   throw new UrlPartError(`invalid host: ParseAddr(${goQuote(address + zone)}): unable to parse IP`)
 }
 
-/** Characters that a part may have without an escape, and that Go writes without one. */
+/** For each part of a URL, the characters that Go accepts and writes without escaping. */
 const plain = {
   host: /[\w.~!$&'()*+,;=:[\]<>"-]/,
   user: /[\w.~$&+,;=-]/,
@@ -160,7 +170,10 @@ const zoneEscapes = /[% \w.~!$&'()*+,;=:[\]<>"-]/
 const decodeHost = (text: string): string =>
   percentDecode(text, { escapes: /[%\x80-\xff]/, plain: plain.host })
 
-/** `escapes`: what escapes may stand for. `plain`: which ASCII characters may stand as they are. */
+/**
+ * Decodes percent escapes. `escapes` matches the characters that an escape may encode, and `plain`
+ * matches the ASCII characters that may appear unescaped.
+ */
 function percentDecode(text: string, { escapes = /^/, plain = /^/ } = {}): string {
   return text.replace(
     /%([0-9a-f]{2})?|[^%]/gis,
@@ -184,7 +197,10 @@ function percentEncode(text: string, plain: RegExp): string {
   })
 }
 
-/** A path or fragment stays as it was typed if that is a valid form. */
+/**
+ * Returns a path or fragment unchanged if it is already validly encoded, and re-encodes it
+ * otherwise.
+ */
 function normalizeComponent(text: string, plain: RegExp): string {
   const bytes = percentDecode(text)
   return /^[\w.~!$&'()*+,/:;=?@[\]%-]*$/.test(text) ? text : percentEncode(bytes, plain)

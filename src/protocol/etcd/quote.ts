@@ -1,9 +1,10 @@
-// quote.ts: text between double quotes, as Go's %q writes it.
+// This module quotes text in the same way as Go's %q verb.
 //
-// The bytes are read as UTF-8. A byte that is not part of valid UTF-8 becomes \xHH, a character
-// that cannot be printed becomes an escape of 2, 4 or 8 digits, a printable one stays. Printable
-// are letters, marks, numbers, punctuation, symbols and the ASCII space. What was assigned after
-// Unicode 15.0 counts as unassigned, because the Go that builds etcdctl does not know it.
+// The input is read as UTF-8. A byte that is not part of a valid sequence becomes \xHH, an
+// unprintable character becomes an escape of 2, 4 or 8 hex digits, and a printable character is
+// kept. Letters, marks, numbers, punctuation, symbols and the ASCII space are printable. Code
+// points that were assigned after Unicode 15.0 count as unassigned, as they do in the Go version
+// that builds etcdctl.
 
 export function quoteGoString(text: string | Uint8Array): string {
   const bytes = typeof text === 'string' ? Buffer.from(text) : bufferView(text)
@@ -23,13 +24,13 @@ export function quoteGoString(text: string | Uint8Array): string {
   return `${out}"`
 }
 
-/** The same memory, with the methods of a Buffer. */
+/** Wraps `bytes` in a Buffer without copying them. */
 export const bufferView = (bytes: Uint8Array): Buffer =>
   Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
 
 /**
- * Where the characters end that stay as they are and take one byte. Mostly that is all of a text,
- * and copying it as a whole takes a tenth of the time and of the memory.
+ * Returns the end of the run of ASCII characters that need no escaping. The run usually covers the
+ * whole text, and copying it at once takes a tenth of the time and memory.
  */
 function unescapedRunEnd(bytes: Uint8Array, from: number): number {
   let offset = from
@@ -40,11 +41,11 @@ function unescapedRunEnd(bytes: Uint8Array, from: number): number {
   return offset
 }
 
-/** A list of quoted texts, as Go prints one: `["a" "b"]`. */
+/** Formats a list of quoted strings as Go does: `["a" "b"]`. */
 export const quoteGoStringList = (texts: readonly string[]): string =>
   `[${texts.map(quoteGoString).join(' ')}]`
 
-/** Whether the whole text can be shown as it is: valid UTF-8, every character printable. */
+/** Returns whether `bytes` is valid UTF-8 that contains only printable characters. */
 export function isPrintable(bytes: Uint8Array): boolean {
   for (let offset = 0; offset < bytes.length; ) {
     const size = sequenceLength(bytes, offset)
@@ -77,13 +78,13 @@ function formatCodePoint(code: number): string {
 
 const hexEscape = (byte: number): string => `\\x${byte.toString(16).padStart(2, '0')}`
 
-/** Length of the UTF-8 sequence that starts here, 0 when there is no valid one. */
+/** Returns the length of the UTF-8 sequence at `offset`, or 0 if the sequence is invalid. */
 function sequenceLength(bytes: Uint8Array, offset: number): number {
   const first = bytes[offset] ?? 0
   if (first < 0x80) return 1
   if (first < 0xc2 || first > 0xf4) return 0
-  // The second byte has a narrower range after these four: no overlong forms, no surrogates,
-  // nothing above U+10FFFF.
+  // After four of the lead bytes, the second byte has a narrower range. This excludes overlong
+  // forms, surrogates and code points above U+10FFFF.
   const lowest = first === 0xe0 ? 0xa0 : first === 0xf0 ? 0x90 : 0x80
   const highest = first === 0xed ? 0x9f : first === 0xf4 ? 0x8f : 0xbf
   const second = bytes[offset + 1] ?? 0
@@ -105,7 +106,8 @@ function decodeCodePoint(bytes: Uint8Array, offset: number, size: number): numbe
 
 function isPrintableCodePoint(code: number): boolean {
   if (code < 0x80) return code >= 0x20 && code < 0x7f
-  // Not above: V8 looks the classes up when it meets the expression, and few texts need them.
+  // This pattern is not at module level, because V8 resolves the Unicode classes when it reaches
+  // the literal, and few texts need them.
   const printable = /[\p{L}\p{M}\p{N}\p{P}\p{S}]/u
   return printable.test(String.fromCodePoint(code)) && !isNewerThanUnicode15(code)
 }
@@ -115,7 +117,7 @@ function isNewerThanUnicode15(code: number): boolean {
   return newerRanges.some(([from, to]) => code >= from && code <= to)
 }
 
-/** Printable characters that Unicode 15.1, 16.0 and 17.0 added, in hexadecimal. */
+/** The printable characters that Unicode 15.1, 16.0 and 17.0 added, as hexadecimal ranges. */
 const newerRangesText =
   '88f 897 c5c cdc 1acf-1add 1ae0-1aeb 1b4e-1b4f 1b7f 1c89-1c8a 20c1 2427-2429 2b96 2ffc-2fff ' +
   '31e4-31e5 31ef a7cb-a7cf a7d2 a7d4 a7da-a7dc a7f1 fbc3-fbd2 fd90-fd91 fdc8-fdce 105c0-105f3 ' +
@@ -128,7 +130,7 @@ const newerRangesText =
   '1f8c0-1f8c1 1f8d0-1f8d8 1fa54-1fa57 1fa89-1fa8a 1fa8e-1fa8f 1fabe 1fac6 1fac8 1facd 1fadc ' +
   '1fadf 1fae9-1faea 1faef 1fbcb-1fbef 1fbfa 2b73a-2b73f 2cea2-2cead 2ebf0-2ee5d 323b0-33479'
 
-/** The same as numbers, made when a character first asks. */
+/** The ranges of `newerRangesText` as numbers, parsed on first use. */
 let newerRanges: readonly (readonly [from: number, to: number])[] | undefined
 
 const parseNewerRanges = () =>

@@ -1,17 +1,25 @@
-// range-rest.ts: what stands in the bytes of a RangeResponse beside its pairs, which may be many.
+// This module decodes the metadata of an encoded `RangeResponse` without decoding its key-values,
+// of which there may be many.
 import { RangeResponse } from './gen/rpc.js'
 import { type FieldSpan, locateField, rangeTag } from './wire.js'
 
 export interface RangeSummary {
+  /** The response with an empty `kvs`. */
   metadata: RangeResponse
-  /** Pairs in the message. */
+  /** The number of key-values in the message. */
   count: number
-  /** Where the last pair stands; empty when there is none. */
+  /**
+   * The start offset of the last key-value; `lastTo` is its end offset. The span is empty if there
+   * are no key-values.
+   */
   lastFrom: number
   lastTo: number
 }
 
-/** Throws RangeError on a damaged message. */
+/**
+ * Decodes every field of a `RangeResponse` except `kvs`, which it only counts.
+ * @throws RangeError if the message is malformed.
+ */
 export function summarizeRange(message: Buffer): RangeSummary {
   const field: FieldSpan = { tag: 0, from: 0, to: 0 }
   const otherFields: Buffer[] = []
@@ -29,7 +37,7 @@ export function summarizeRange(message: Buffer): RangeSummary {
   return { metadata: RangeResponse.decode(Buffer.concat(otherFields)), count, lastFrom, lastTo }
 }
 
-/** A range of which nothing is known yet. */
+/** An empty response, to use as the initial value for `mergeRangeMetadata`. */
 export const emptyRangeResponse: RangeResponse = {
   header: undefined,
   kvs: [],
@@ -37,7 +45,9 @@ export const emptyRangeResponse: RangeResponse = {
   count: '0',
 }
 
-/** What the messages of one answer say, put together. */
+/**
+ * Merges the metadata of two consecutive messages of one response. The result has no key-values.
+ */
 export const mergeRangeMetadata = (
   earlier: RangeResponse,
   later: RangeResponse,

@@ -1,11 +1,16 @@
-// rpc-errors.ts: the errors that etcd names, each with its gRPC code and its text. Server and
-// client share the table: the server sends code and text, the client finds the name again by the
-// text. This is the one place where error text is matched. Source: the errors that etcd's own
-// clients know, with the code as it is on the wire (three differ from their registration).
+// This module lists etcd's named errors, each with its gRPC status code and message. The server and
+// the client share the table: the server sends the code and the message, and the client looks up
+// the name by the message. No other code matches error text.
+//
+// The list consists of the errors that etcd's own clients recognize. The codes are those sent on
+// the wire, three of which differ from the codes that etcd registers.
 
 const messagePrefix = 'etcdserver: '
 
-/** name: [gRPC code on the wire, text after "etcdserver: "] */
+/**
+ * Maps each error name to its gRPC status code and to its message without the "etcdserver: "
+ * prefix.
+ */
 const errorTable = {
   emptyKey: [3, 'key is not provided'],
   keyNotFound: [3, 'key not found'],
@@ -18,7 +23,8 @@ const errorTable = {
   compacted: [11, 'mvcc: required revision has been compacted'],
   futureRevision: [11, 'mvcc: required revision is a future revision'],
   noSpace: [8, 'mvcc: database space exceeded'],
-  // Ours, for what a real etcd does not survive: the remedy for a full database does not help.
+  // The next two errors are tsctl's own, for conditions that crash etcd. They are distinct from
+  // `noSpace` because the remedy for an exceeded quota does not help with them.
   diskFull: [8, 'no space left on the disk of this member'],
   memoryFull: [8, 'no room left in the memory of this member'],
   leaseNotFound: [5, 'requested lease not found'],
@@ -73,20 +79,22 @@ const errorTable = {
   noInflightDowngrade: [9, 'no inflight downgrade job'],
   canceled: [1, 'request canceled'],
   deadlineExceeded: [4, 'context deadline exceeded'],
-  /** For texts that are not in this table. */
+  /** The fallback for messages that are not in this table. */
   unknown: [2, 'unknown error'],
 } as const satisfies Record<string, readonly [code: number, text: string]>
 
-/** What etcd refuses a call for; `unknown` for texts that it has no name for. */
+/** The reason why etcd rejected a request, or `unknown` for a message that etcd has no name for. */
 export type EtcdErrorCode = keyof typeof errorTable
 
-/** Made for the first error: most programs meet none. */
+/**
+ * The reverse lookup table. It is built on the first error, because most programs never get one.
+ */
 let codesByText: ReadonlyMap<string, EtcdErrorCode> | undefined
 
-/** An error that etcd has a name for. `message` is etcd's text, unless another one is given. */
+/** One of etcd's named errors. `message` is etcd's text unless the options override it. */
 export class EtcdError extends Error {
   readonly code: EtcdErrorCode
-  /** gRPC status code, 1 to 16, as a real server sends it. */
+  /** The gRPC status code (1 to 16) that etcd sends with this error. */
   readonly status: number
 
   constructor(code: EtcdErrorCode, options?: ErrorOptions & { message?: string }) {
@@ -97,7 +105,10 @@ export class EtcdError extends Error {
   }
 }
 
-/** The code whose text a server sent, or undefined for a text that etcd does not register. */
+/**
+ * Returns the error code for a message from a server, or undefined if etcd does not register that
+ * message.
+ */
 export function etcdErrorCode(text: string): EtcdErrorCode | undefined {
   codesByText ??= new Map(
     (Object.keys(errorTable) as EtcdErrorCode[]).map((code) => [

@@ -1,27 +1,27 @@
-// varint.ts: numbers as protobuf writes them: seven bits in each byte, the lowest first, and the
-// top bit set in every byte but the last. A negative number is written as what it is unsigned, in
-// 64 bits.
+// This module encodes and decodes protobuf varints. A varint has seven bits per byte, least
+// significant group first, and the top bit is set in every byte except the last. A negative number
+// is encoded as its 64-bit two's complement.
 //
-//     300 = 10 0101100    is    ac 02
+//     300 = 10 0101100    is encoded as    ac 02
 
-/** Ten bytes hold 64 bits. */
+/** The maximum length of a varint: ten bytes hold 64 bits. */
 export const varintBytesMax = 10
 
-/** So many hold what a number holds exactly. */
+/** A varint of up to this many bytes (49 bits) always fits exactly in a JavaScript number. */
 const exactBytesMax = 7
 
-/** Bytes that an unsigned number takes; numbers are safe integers >= 0. */
+/** Returns the encoded size of `value`, which must be a non-negative safe integer. */
 export function varintSize(value: number): number {
   let size = 1
   for (let remaining = value; remaining >= 128; remaining = Math.floor(remaining / 128)) size++
   return size
 }
 
-/** Returns the offset behind what it wrote. */
+/** Writes `value` at `offset` and returns the offset just past it. */
 export function writeVarint(target: Uint8Array, offset: number, value: number): number {
   let next = offset
   let remaining = value
-  // Bit operations are quicker, and for 32 bits only.
+  // Bitwise operators are faster than division, but they only work on 32 bits.
   for (; remaining > 0x7fff_ffff; remaining = Math.floor(remaining / 128))
     target[next++] = (remaining % 128) | 0x80
   for (; remaining > 0x7f; remaining >>>= 7) target[next++] = (remaining & 0x7f) | 0x80
@@ -35,9 +35,10 @@ export function varintSize64(value: bigint): number {
   return size
 }
 
-/** Returns the offset behind what it wrote. */
+/** Writes a 64-bit `value` at `offset` and returns the offset just past it. */
 export function writeVarint64(target: Uint8Array, offset: number, value: bigint): number {
-  // In halves: seven bits of a bigint cost as much as all of two numbers.
+  // Work on two 32-bit halves, because extracting seven bits from a bigint costs as much as
+  // encoding both halves as numbers.
   const unsigned = BigInt.asUintN(64, value)
   let low = Number(unsigned & 0xffff_ffffn)
   let high = Number(unsigned >> 32n)
@@ -57,14 +58,20 @@ export function encodeVarint64(value: bigint): Buffer {
   return bytes
 }
 
-/** First byte behind the varint that begins at `at`; -1 if it does not end before `end`. */
+/**
+ * Returns the offset just past the varint that starts at `offset`, or -1 if it does not terminate
+ * before `end`.
+ */
 export function varintEnd(bytes: Uint8Array, offset: number, end: number): number {
   const last = Math.min(end, offset + varintBytesMax)
   for (let next = offset; next < last; next++) if ((bytes[next] ?? 0) < 0x80) return next + 1
   return -1
 }
 
-/** The unsigned number in these bytes: exact up to 2^53, and too large to be a length above. */
+/**
+ * Decodes the unsigned varint between `from` and `to`. The result is exact up to 2^53; a larger one
+ * is rounded, but is still too large to pass as a valid length.
+ */
 export function readVarint(bytes: Uint8Array, from: number, to: number): number {
   let value = 0
   for (let offset = to - 1; offset >= from; offset--)
@@ -72,9 +79,10 @@ export function readVarint(bytes: Uint8Array, from: number, to: number): number 
   return value
 }
 
-/** The number of 64 bits with a sign in these bytes. */
+/** Decodes the varint between `from` and `to` as a signed 64-bit integer. */
 export function readVarint64(bytes: Uint8Array, from: number, to: number): bigint {
-  // In two parts: a bigint for every seven bits takes three times as long.
+  // Decode two parts as numbers, because creating a bigint for every seven bits takes three times
+  // as long.
   const middle = Math.min(to, from + exactBytesMax)
   const low = BigInt(readVarint(bytes, from, middle))
   if (middle === to) return low

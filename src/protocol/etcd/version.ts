@@ -1,14 +1,17 @@
-// version.ts: what this build calls itself. The server speaks and reports itself as etcd 3.7.4,
-// because clients decide by that number which features to use.
+// This module defines the version numbers that this build reports. The server identifies itself as
+// etcd 3.7.4, because clients use that number to decide which features to use.
 
-/** Of this package. */
+/** The version of the tsctl package. */
 export const tsctlVersion = '0.1.0'
 
-/** Version of the etcd API and tools that this build stands in for. */
+/** The version of the etcd API and tools that this build is compatible with. */
 export const etcdVersion = '3.7.4'
 
-/** Cluster and storage version of a cluster made of such members. */
+/** The cluster version and storage version of a cluster whose members run this build. */
 export const clusterVersion = '3.7.0'
 
-/** First two numbers of the version: the API version that `version` prints. */
+/**
+ * The major and minor parts of `etcdVersion`, which the `version` command prints as the API
+ * version.
+ */
 export const apiVersion = '3.7'

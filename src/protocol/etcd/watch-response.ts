@@ -1,4 +1,5 @@
-// watch-answer.ts: an answer of a watch with its events read in place, as pair.ts reads keys.
+// This module parses an encoded `WatchResponse` without copying or fully decoding its events, which
+// remain views of the message bytes.
 
 import { parseChange } from './change.js'
 import { type Event, Event_EventType, KeyValue } from './gen/kv.js'
@@ -9,12 +10,15 @@ import { type FieldSpan, locateField } from './wire.js'
 const eventsTag = 0x5a
 
 export interface ParsedWatchResponse {
-  /** Everything but the events. */
+  /** All fields of the response except the events. */
   readonly rest: WatchResponse
   readonly changes: readonly Change[]
 }
 
-/** Throws RangeError on a damaged message. */
+/**
+ * Parses a `WatchResponse` and returns its events as `Change` objects.
+ * @throws RangeError if the message is malformed.
+ */
 export function parseWatchResponse(message: Buffer): ParsedWatchResponse {
   const { rest, events } = splitEvents(message, parseChange)
   return { rest, changes: events }
@@ -35,7 +39,7 @@ function splitEvents<T>(
   return { rest: WatchResponse.decode(Buffer.concat(otherFields)), events }
 }
 
-/** An event as messages have it, which is read only where somebody looks at it. */
+/** A protobuf `Event` that is decoded only when one of its properties is read. */
 export class LazyEvent implements Event {
   readonly #message: Buffer
   readonly #from: number
@@ -47,7 +51,10 @@ export class LazyEvent implements Event {
     this.#to = to
   }
 
-  /** Read anew each time: thousands of them would be a load for the garbage collection. */
+  /**
+   * Parses the event on every access. Caching the result for thousands of events would put pressure
+   * on the garbage collector.
+   */
   get change(): Change {
     return parseChange(this.#message, this.#from, this.#to)
   }
@@ -68,7 +75,7 @@ export class LazyEvent implements Event {
 const decodeKeyValue = ({ bytes, from, to }: KeyValueView): KeyValue =>
   KeyValue.decode(bytes.subarray(from, to))
 
-/** The answer as a message, with a LateEvent for each event. */
+/** Decodes a `WatchResponse` whose events are `LazyEvent` objects. */
 export function decodeLazyWatchResponse(message: Buffer): WatchResponse {
   const { rest, events } = splitEvents(message, (...args) => new LazyEvent(...args))
   return { ...rest, events }

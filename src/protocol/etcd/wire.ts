@@ -1,17 +1,22 @@
-// wire.ts: where the fields of a RangeResponse lie in its bytes.
+// This module locates the fields of an encoded protobuf message, in particular those of a
+// `RangeResponse` and its key-values.
 //
-// Positions only: nothing is decoded and nothing allocated, results go into an object that the
-// caller keeps. As the protobuf rules have it, fields may come in any order, the last one of a
-// kind wins, and unknown ones are passed over. Damage is a RangeError, never an endless loop:
-// every field read moves forward.
+// It only computes offsets. It decodes and allocates nothing, and it writes results into an object
+// that the caller owns. As protobuf specifies, fields may appear in any order, the last occurrence
+// of a field wins, and unknown fields are skipped. Malformed input causes a RangeError and never an
+// infinite loop, because reading a field always advances the offset.
 import { readVarint, varintEnd } from './varint.js'
 
-// Taken once: in a bundle each use of a name from another module is a look-up, and these are used
-// several times for every key.
+// These are local aliases, because in a bundle every use of an imported name is a property lookup,
+// and both functions are called several times per key.
 const [localVarintEnd, localReadVarint] = [varintEnd, readVarint]
 
-/** The first bytes of fields: number times eight, plus the wire type. */
+/**
+ * The tags of the `RangeResponse` fields. A tag is the field number times eight, plus the wire
+ * type.
+ */
 export const rangeTag = { header: 0x0a, kvs: 0x12 } as const
+/** The tags of the `KeyValue` fields. */
 export const keyValueTag = {
   key: 0x0a,
   createRevision: 0x10,
@@ -21,15 +26,20 @@ export const keyValueTag = {
   lease: 0x30,
 } as const
 
-/** One field: its tag, and where its content lies (of a number: the bytes of the varint). */
+/**
+ * The tag of one field and the offsets of its content. The content of a numeric field is its varint
+ * bytes.
+ */
 export interface FieldSpan {
   tag: number
   from: number
-  /** Also where the next field begins. */
+  /** The end offset of the content, which is also where the next field starts. */
   to: number
 }
 
-/** Where key and value of one pair lie. An absent one is an empty span. */
+/**
+ * The offsets of the key and the value in an encoded `KeyValue`. An absent field has an empty span.
+ */
 export interface KeyValueSpan {
   keyFrom: number
   keyTo: number
@@ -39,7 +49,10 @@ export interface KeyValueSpan {
 
 const wireType = { varint: 0, fixed64: 1, bytes: 2, fixed32: 5 } as const
 
-/** Reads the field that begins at `at` and must end by `end`. */
+/**
+ * Locates the field that starts at `offset` and stores the result in `field`. The field must not
+ * extend past `end`.
+ */
 export function locateField(
   bytes: Uint8Array,
   offset: number,
@@ -86,7 +99,10 @@ export function locateField(
 
 const scratchField: FieldSpan = { tag: 0, from: 0, to: 0 }
 
-/** Finds key and value of the pair whose encoding fills the span. */
+/**
+ * Locates the key and the value of the `KeyValue` that is encoded in `span`, and stores their
+ * offsets in `result`.
+ */
 export function locateKeyValue(
   bytes: Uint8Array,
   span: Omit<FieldSpan, 'tag'>,
@@ -105,7 +121,10 @@ export function locateKeyValue(
   }
 }
 
-/** First byte after the varint that begins at `at`. */
+/**
+ * Returns the offset just past the varint that starts at `offset`. Throws RangeError if the varint
+ * is unterminated.
+ */
 function requireVarintEnd(bytes: Uint8Array, offset: number, end: number): number {
   const next = localVarintEnd(bytes, offset, end)
   if (next > 0) return next

@@ -1,55 +1,76 @@
-// address.ts: where a peer listens, and the TLS material to meet it with. A name for the peer in
-// messages is HOST:PORT, [IPV6]:PORT or unix:PATH.
+// This module defines the network address of a peer and the TLS settings of clients and servers.
+// Messages print an address as HOST:PORT, [IPV6]:PORT or unix:PATH.
 import type { X509Certificate } from 'node:crypto'
 import type { TlsOptions as NodeTlsOptions, SecureVersion } from 'node:tls'
 
 export type Address = { readonly host: string; readonly port: number } | { readonly path: string }
 
-/** How a client proves itself and checks the server. PEM texts, not file names. */
+/**
+ * The TLS settings with which a client authenticates itself and verifies the server. `ca`, `cert`
+ * and `key` hold PEM text, not file names.
+ */
 export interface TlsOptions {
   readonly ca?: string | Buffer
   readonly cert?: string | Buffer
   readonly key?: string | Buffer
-  /** Name to check the certificate against instead of the address's host. */
+  /**
+   * The name to verify the server's certificate against. The default is the host of the address.
+   */
   readonly serverName?: string
-  /** Accept any certificate. */
+  /** Accepts any server certificate without verifying it. */
   readonly insecureSkipVerify?: boolean
   /**
-   * A chain of certificates may end only at a root, one that signed itself. The single executable
-   * then saves a millisecond; on Node this changes nothing.
+   * If true, a certificate chain may end only at a self-signed root. This saves a millisecond in
+   * the single executable and has no effect on Node.
    */
   readonly trustsOnlyRoots?: boolean
 }
 
-/** How a server proves itself; with `requireClientCert` clients must, by a certificate of `ca`. */
+/**
+ * The TLS settings of a server. With `requireClientCert`, clients must present a certificate issued
+ * by `ca`.
+ */
 export interface ServerTls {
   readonly cert: string | Buffer
   readonly key: string | Buffer
   readonly ca?: string | Buffer
   readonly requireClientCert?: boolean
   readonly protocol?: TlsProtocol
-  /** Asked before each handshake: what to show now. The same object as long as nothing changed. */
+  /**
+   * Returns the current settings. It is called before each handshake, and must return the same
+   * object until the settings change.
+   */
   readonly latest?: () => Promise<ServerTls>
-  /** Why a client that may come in by its certificate's authority may not; undefined: it may. */
+  /**
+   * Performs an additional check on a client that has completed the handshake. Returns the reason
+   * to reject the client, or undefined to accept it.
+   */
   readonly refusal?: (client: TlsClient) => Promise<string | undefined>
 }
 
+/** A client that has completed the TLS handshake. */
 export interface TlsClient {
-  /** Undefined: it showed none. */
+  /** The client's certificate, or undefined if it presented none. */
   readonly certificate: X509Certificate | undefined
-  /** Empty for a unix socket. */
+  /** The client's IP address, or an empty string for a Unix socket. */
   readonly address: string
 }
 
-/** Limits of the handshake; without them TLS 1.2 and up, with Node's suites. */
+/**
+ * Restrictions on TLS versions and cipher suites. The default is TLS 1.2 or later with Node's
+ * cipher suites.
+ */
 export interface TlsProtocol {
   readonly minVersion?: SecureVersion
   readonly maxVersion?: SecureVersion
-  /** OpenSSL's names, the best first, joined by colons. */
+  /** The OpenSSL names of the cipher suites, in order of preference and separated by colons. */
   readonly ciphers?: string
 }
 
-/** What Node's servers are told of it, whatever they speak. */
+/**
+ * Converts `ServerTls` to the options of a Node TLS server. They do not depend on the application
+ * protocol.
+ */
 export function serverTlsOptions({
   cert,
   key,
@@ -67,6 +88,7 @@ export function serverTlsOptions({
   }
 }
 
+/** Formats an address as HOST:PORT, [IPV6]:PORT or unix:PATH. */
 export function formatAddress(address: Address): string {
   if ('path' in address) return `unix:${address.path}`
   const host = address.host.includes(':') ? `[${address.host}]` : address.host

@@ -1,12 +1,13 @@
-// fifo.ts: a row of things that wait for their turn. What was taken is not kept: a row that never
-// becomes empty, as its reader is always a little behind, is to hold what waits and no more.
+// `Fifo` is a first-in, first-out queue that releases items as they are removed. Its memory stays
+// proportional to its length, even if the reader always lags behind and the queue never becomes
+// empty.
 
-/** So many empty places at the front are not worth a move of the others. */
+/** The number of empty slots at the front that is tolerated before the array is compacted. */
 const maxEmptySlots = 32
 
 export class Fifo<T> {
   #slots: (T | undefined)[] = []
-  /** Places before this one are empty. */
+  /** The index of the oldest item. The slots before it are empty. */
   #headIndex = 0
 
   get length(): number {
@@ -23,7 +24,8 @@ export class Fifo<T> {
     this.#slots[this.#headIndex++] = undefined
     if (this.length === 0) this.clear()
     else if (this.#headIndex > maxEmptySlots && this.#headIndex > this.length) {
-      // Each item is moved once at most for each that was taken.
+      // At most one item is moved for each item that was removed, so `shift()` takes amortized
+      // constant time.
       this.#slots.splice(0, this.#headIndex)
       this.#headIndex = 0
     }

@@ -1,23 +1,36 @@
-// gzip.ts: messages that are compressed. Loaded with the first call that uses it, because zlib
-// costs time at the start. A client decides for its call: one that sends gzip is answered in gzip.
+// This module compresses and decompresses gRPC messages with gzip. It is loaded lazily, because
+// loading zlib slows down startup. The client chooses the encoding of each call: a gzip request
+// gets a gzip response.
 //
-// A message of two kilobytes can hold gigabytes of zeros. So the limit for messages is one for what
-// comes out, and unpacking stops there. The refusals have grpc-go's words.
+// A tiny compressed message can expand enormously, so the message size limit applies to the
+// decompressed data, and decompression stops at that limit. The error messages are those of
+// grpc-go.
 import { constants } from 'node:buffer'
 import zlib from 'node:zlib'
 import { messagePrefixBytes, writeMessagePrefix } from './message-framing.js'
 import { RpcError, Status } from './status.js'
 
-/** A larger answer is compressed beside the event loop, as it would hold up everybody else. */
+/**
+ * A response larger than this is compressed asynchronously, so that it does not block the event
+ * loop.
+ */
 const maxSyncBytes = 64 * 1024
 
-/** Speed counts for more than the last percent: most networks are faster than the best level. */
+/**
+ * Speed matters more than the compression ratio, because most networks are faster than zlib's
+ * highest level.
+ */
 const gzipOptions = { level: zlib.constants.Z_BEST_SPEED }
 
-/** Magic, method, flags, time, extra flags, system. */
+/**
+ * The size of a gzip header: magic number, method, flags, time, extra flags and operating system.
+ */
 const headerBytes = 10
 
-/** @throws RpcError for what is no gzip, or holds more than `maxBytes` */
+/**
+ * Decompresses a message. Throws an `RpcError` if it is not valid gzip or expands to more than
+ * `maxBytes`.
+ */
 export function decompress(message: Buffer, maxBytes: number): Buffer {
   if (message.length < headerBytes) {
     throw decompressionError(
@@ -28,7 +41,7 @@ export function decompress(message: Buffer, maxBytes: number): Buffer {
   const maxOutputLength = Math.max(1, Math.min(maxBytes, constants.MAX_LENGTH))
   try {
     const { buffer, engine } = inflate(message, maxOutputLength)
-    // zlib stops without a word at what is not gzip behind the end.
+    // zlib silently ignores trailing data that is not gzip, so check that it consumed all input.
     if (engine.bytesWritten === message.length) return buffer
     throw decompressionError('read decompressed data', 'gzip: invalid header')
   } catch (error) {
@@ -50,7 +63,10 @@ interface InflateResult {
   engine: zlib.Gunzip
 }
 
-/** With `info` zlib says how much of its input it has read; the types do not know of it. */
+/**
+ * With `info`, zlib also returns its engine, which records how much input was consumed. Node's type
+ * declarations do not cover this.
+ */
 function inflate(message: Buffer, maxOutputLength: number): InflateResult {
   const zlibOptions: zlib.ZlibOptions = { maxOutputLength, info: true }
   const result: unknown = zlib.gunzipSync(message, zlibOptions)
@@ -67,7 +83,7 @@ function decompressionError(action: string, reason: string): RpcError {
   return new RpcError(Status.internal, `grpc: failed to ${action}: ${reason}`)
 }
 
-/** The message with its head. As in grpc-go an empty one stays as it is. */
+/** Compresses a message and adds its prefix. As in grpc-go, an empty message is not compressed. */
 export function compressMessage(message: Uint8Array): Buffer | Promise<Buffer> {
   if (message.length <= maxSyncBytes) return compressMessages([message])
   return new Promise((resolve, reject) => {
@@ -78,7 +94,10 @@ export function compressMessage(message: Uint8Array): Buffer | Promise<Buffer> {
   })
 }
 
-/** Messages of a stream, one behind the other: these are small. */
+/**
+ * Compresses and frames the messages of a stream into one buffer. It is synchronous, because such
+ * messages are small.
+ */
 export function compressMessages(messages: readonly Uint8Array[]): Buffer {
   const framedMessages = messages.map((message) =>
     message.length === 0
@@ -93,7 +112,7 @@ export function compressMessages(messages: readonly Uint8Array[]): Buffer {
 function frameCompressed(compressed: Buffer): Buffer {
   const out = Buffer.allocUnsafe(messagePrefixBytes + compressed.length)
   writeMessagePrefix(out, 0, compressed.length)
-  out[0] = 1 // compressed
+  out[0] = 1 // The compressed flag.
   out.set(compressed, messagePrefixBytes)
   return out
 }

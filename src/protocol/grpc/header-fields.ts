@@ -1,23 +1,26 @@
-// header-fields.ts: the header fields of a call, and what their text means.
+// This module builds the HTTP/2 header fields of a gRPC request, and encodes and parses the values
+// of gRPC's own headers.
 import { type Address, formatAddress } from './address.js'
 import type { HeaderField } from './h2/literals.js'
 
 export const defaultUserAgent = 'grpc-node-http2'
 
+/** The parts of the request headers that differ from call to call. */
 export interface RequestHeaders {
   readonly path: string
-  /** As grpc-timeout has it. */
+  /** The value of the grpc-timeout header. */
   readonly timeout: string | undefined
   readonly metadata: Metadata | undefined
 }
 
-/** Those that are the same for all calls of a connection. */
+/** Returns the pseudo-header fields that are the same for all calls on a connection. */
 export const connectionFields = (address: Address, scheme: 'http' | 'https'): HeaderField[] => [
   [':method', 'POST'],
   [':scheme', scheme],
   [':authority', authority(address)],
 ]
 
+/** Returns the header fields of a call that follow those from `connectionFields()`. */
 export function callFields(
   { path, timeout, metadata }: RequestHeaders,
   userAgent: string,
@@ -33,23 +36,27 @@ export function callFields(
   return fields
 }
 
-/** For a unix socket the name of its file, as grpc-go has it for etcd. */
+/**
+ * Returns the value of :authority. For a Unix socket it is the file name, as in etcd's grpc-go
+ * client.
+ */
 function authority(address: Address): string {
   if (!('path' in address)) return formatAddress(address)
   return address.path.slice(address.path.lastIndexOf('/') + 1)
 }
 
 /**
- * The name and value pairs that travel beside a call, as HTTP/2 headers. Names are
- * lower case. A name that ends in -bin holds base64 text here, as on the wire.
+ * The name-value pairs that accompany a call as HTTP/2 headers. Names are lowercase. The value of a
+ * name that ends in -bin is base64 text, as on the wire.
  *
- * On the server they are all headers of a request, to be looked up by name: hardly any call has
- * metadata, and a copy without the names that HTTP/2 and gRPC use would be made for each.
+ * On the server, the metadata consists of all request headers, including those reserved by HTTP/2
+ * and gRPC. Few calls have custom metadata, so a filtered copy for every call would be wasted.
  */
 export type Metadata = Readonly<Record<string, string>>
 
-// The grpc-timeout header: at most eight digits and a unit, as in 5000m for five seconds (H hours,
-// M minutes, S seconds, m milliseconds, u microseconds, n nanoseconds).
+// The grpc-timeout header has at most eight digits and a unit, such as 5000m for five seconds. The
+// units are H (hours), M (minutes), S (seconds), m (milliseconds), u (microseconds) and n
+// (nanoseconds).
 
 const msPerUnit: Readonly<Record<string, number>> = {
   H: 3_600_000,
@@ -62,7 +69,10 @@ const msPerUnit: Readonly<Record<string, number>> = {
 
 const maxTimeoutValue = 99_999_999
 
-/** Rounds up, never down: the peer must not give up before we do. */
+/**
+ * Encodes a grpc-timeout value. It rounds up, so that the server's deadline does not expire before
+ * the client's.
+ */
 export function encodeTimeout(ms: number): string {
   for (const unit of ['m', 'S', 'M'] as const) {
     const count = Math.max(1, Math.ceil(ms / (msPerUnit[unit] ?? 1)))
@@ -71,7 +81,7 @@ export function encodeTimeout(ms: number): string {
   return `${Math.min(maxTimeoutValue, Math.ceil(ms / 3_600_000))}H`
 }
 
-/** Milliseconds, or undefined for what is no timeout. */
+/** Parses a grpc-timeout value into milliseconds. Returns undefined if it is malformed. */
 export function parseTimeout(text: string): number | undefined {
   const unit = msPerUnit[text.slice(-1)]
   const digits = text.slice(0, -1)
@@ -79,9 +89,9 @@ export function parseTimeout(text: string): number | undefined {
   return Number(digits) * unit
 }
 
-const needsNoEscaping = /^[ -$&-~]*$/ // printable ASCII without %
+const needsNoEscaping = /^[ -$&-~]*$/ // Printable ASCII except %.
 
-/** The text of grpc-message: what is not printable ASCII, and % itself, becomes %XX. */
+/** Encodes a grpc-message value: % and every byte that is not printable ASCII become %XX. */
 export function percentEncode(text: string): string {
   if (needsNoEscaping.test(text)) return text
   let encoded = ''
@@ -94,7 +104,10 @@ export function percentEncode(text: string): string {
   return encoded
 }
 
-/** Never fails: what is no valid escape stays as it is, so that the text is not lost. */
+/**
+ * Decodes a grpc-message value. It never fails: an invalid escape is left unchanged, so that the
+ * message is not lost.
+ */
 export function percentDecode(text: string): string {
   if (!text.includes('%')) return text
   const bytes: number[] = []
@@ -111,7 +124,7 @@ export function percentDecode(text: string): string {
   return Buffer.from(bytes).toString('utf8')
 }
 
-/** Whether a request or an answer is one of gRPC. */
+/** Returns whether a content-type value denotes gRPC. */
 export function isGrpcContentType(contentType: string): boolean {
   if (!contentType.startsWith('application/grpc')) return false
   const nextCharacter = contentType.charAt('application/grpc'.length)

@@ -1,20 +1,24 @@
-// keepalive.ts: finds out that the peer of a silent connection is gone. When nothing arrived for
-// a while it pings; when nothing arrives after that either, the connection is dead. Traffic is
-// noticed by the count of bytes read, at no cost per message, and no timer runs while nobody
-// needs the connection.
+// `KeepAlive` detects a dead peer. If nothing has been received for a while, it sends a ping, and
+// if nothing is received after that either, it reports the connection as dead. It observes traffic
+// through the socket's byte count, which costs nothing per message, and it runs no timer while the
+// connection is unused.
 import type { Clock, Timer } from '../../platform/clock.js'
 
-// Taken now: fake timers that a test puts in its place later are to stop the test's code alone.
+// Captured at load time, so that fake timers installed later by a test affect only the test's own
+// code.
 const { setImmediate } = globalThis
 
 export interface KeepAliveOptions {
   readonly clock: Clock
-  /** Silence before a ping; 0 switches the whole thing off. */
+  /** How long the connection may receive nothing before a ping is sent. 0 disables keepalive. */
   readonly timeMs: number
   readonly timeoutMs: number
   bytesRead(): number
   ping(): void
-  /** False: nobody waits for anything, sleep until the next wake(). */
+  /**
+   * Returns whether the connection is in use. If it is not, monitoring pauses until the next
+   * `wake()`.
+   */
   isInUse(): boolean
   onDead(): void
 }
@@ -29,12 +33,15 @@ export class KeepAlive {
     this.#options = options
   }
 
-  /** Somebody needs the connection. Cheap when it is awake already. */
+  /**
+   * Starts monitoring because the connection is in use. This is cheap if monitoring is already
+   * running.
+   */
   wake(): void {
     if (this.#timer === undefined && this.#options.timeMs > 0) this.#startIdleTimer()
   }
 
-  /** There is a reason to doubt the peer: pings now, if the last ping is long enough ago. */
+  /** Pings a peer that is suspected to be dead now, unless the last ping was too recent. */
   probeNow(): void {
     const { clock, timeMs, timeoutMs } = this.#options
     if (timeMs === 0 || clock.now() - this.#lastPingAt < timeMs + timeoutMs) return
@@ -68,14 +75,15 @@ export class KeepAlive {
     const { clock, timeoutMs } = this.#options
     this.#lastPingAt = clock.now()
     this.#options.ping()
-    // A program that was busy for so long has timers called before it reads what has come.
+    // After the event loop was blocked, timers run before pending input is read. Read that input
+    // before deciding.
     this.#timer = clock.after(timeoutMs, () => setImmediate(() => this.#onPingTimeout()))
   }
 
   #onPingTimeout(): void {
-    if (this.#timer === undefined) return // stopped
+    if (this.#timer === undefined) return // `stop()` was called.
     this.#timer = undefined
-    // The answer to the ping is traffic like any other.
+    // Any received data counts, including the ping's acknowledgment.
     if (this.#options.bytesRead() === this.#lastBytesRead) this.#options.onDead()
     else this.#startIdleTimer()
   }

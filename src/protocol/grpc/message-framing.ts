@@ -1,25 +1,26 @@
-// frame.ts: messages in the byte stream of a call. Each has a head of five bytes:
+// This module writes and parses the length-prefixed messages in the byte stream of a gRPC call.
+// Each message has a five-byte prefix:
 //
 //     0            1                    5
 //     | compressed | length, big endian | message ... |
 //
-// HTTP/2 cuts that stream anywhere, so the reader keeps what it has. On a server a message that
-// arrived whole in one piece is handed on as a view of that piece, without a copy. The pieces of a
-// client are soon written over.
+// HTTP/2 may split the stream anywhere, so `MessageReader` buffers partial messages. On a server, a
+// message that arrives within one chunk is passed on as a view of that chunk. A client must copy
+// it, because its socket reuses the read buffer.
 import { RpcError, Status } from './status.js'
 
 export const messagePrefixBytes = 5
 
-/** What a server has ready for a message that it knows only the length of. */
+/** The most that a server allocates for a message before its content has arrived. */
 const initialBodyBytes = 16 * 1024
 
-/** Messages one behind the other, each with its head: as they go over the wire. */
+/** Consecutive messages in wire format, each with its prefix. */
 export interface FramedMessages {
   readonly bytes: Buffer
   readonly count: number
 }
 
-/** Of a message that is not compressed. */
+/** Writes the prefix of an uncompressed message of `size` bytes. */
 export function writeMessagePrefix(target: Buffer, offset: number, size: number): void {
   target[offset] = 0
   target[offset + 1] = size >>> 24
@@ -28,14 +29,17 @@ export function writeMessagePrefix(target: Buffer, offset: number, size: number)
   target[offset + 4] = size
 }
 
-/** The one message that a piece is, if it is that, nothing else and not compressed, as a view. */
+/**
+ * Returns a view of the message if `chunk` holds exactly one complete, uncompressed message of at
+ * most `maxBytes`. Otherwise returns undefined.
+ */
 export function parseSingleMessage(chunk: Buffer, maxBytes: number): Buffer | undefined {
   const size = chunk.length - messagePrefixBytes
   if (size < 0 || size > maxBytes || chunk[0] !== 0) return undefined
   return chunk.readUInt32BE(1) === size ? chunk.subarray(messagePrefixBytes) : undefined
 }
 
-/** The messages themselves, as views. */
+/** Returns a view of each message, without its prefix. */
 export function splitMessages({ bytes, count }: FramedMessages): Buffer[] {
   let offset = 0
   return Array.from({ length: count }, () => {
@@ -45,11 +49,12 @@ export function splitMessages({ bytes, count }: FramedMessages): Buffer[] {
   })
 }
 
+/** Returns the message with its five-byte prefix. */
 export function frameMessage(message: Uint8Array): Buffer {
   return frameMessages([message])
 }
 
-/** One after the other in one piece, so that several messages cost one write. */
+/** Frames several messages into one buffer, so that they need only one write. */
 export function frameMessages(messages: readonly Uint8Array[]): Buffer {
   let size = 0
   for (const { length } of messages) size += messagePrefixBytes + length
@@ -67,27 +72,41 @@ interface MessageReaderOptions {
   readonly maxBytes: number
   /** The peer's grpc-encoding header, if it sent one. */
   readonly encoding?: string | undefined
-  /** A server that cannot decompress says Unimplemented; a client never asked for compression. */
+  /**
+   * Selects how messages are buffered, and the status for an unsupported encoding: Unimplemented on
+   * a server, and Internal on a client, which never requests compression.
+   */
   readonly side: 'client' | 'server'
-  /** Who takes the messages can decompress that encoding. */
+  /** Whether the consumer of the messages can decompress `encoding`. */
   readonly acceptsCompressed?: boolean
-  /** Of a client: messages that nobody needs any more. Later ones are put together in them. */
+  /**
+   * On a client, the buffers of messages that are no longer needed. They are reused for later
+   * messages.
+   */
   readonly spare?: Buffer[] | undefined
 }
 
-/** `isPacked`: it is compressed, and `maxBytes` held for what came over the wire only. */
+/**
+ * Receives one message. If `isCompressed` is true, only its compressed size has been checked
+ * against `maxBytes`.
+ */
 type OnMessage = (message: Buffer, isCompressed: boolean) => void
 
-/** Turns pieces into messages. After an error it must not be used again. */
+/**
+ * Reassembles messages from the chunks of a stream. It must not be used again after it has returned
+ * an error.
+ */
 export class MessageReader {
   readonly #options: MessageReaderOptions
   readonly #onMessage: OnMessage
-  /** Of a message whose head came in pieces, which is rare. */
+  /** The buffer for a prefix that is split across chunks, which is rare. */
   #prefix: Buffer | undefined
   #prefixFilledBytes = 0
-  #body: Buffer | undefined // the message being put together, once its head is complete
+  #body: Buffer | undefined // The message being assembled, once its prefix is complete.
   #bodyFilledBytes = 0
-  /** Of the message. Invariant: #bodyFill <= #body.length <= #bodyBytes. */
+  /**
+   * The length of the current message. Invariant: #bodyFilledBytes <= #body.length <= #bodyBytes.
+   */
   #bodyBytes = 0
   #isCompressed = false
 
@@ -96,12 +115,15 @@ export class MessageReader {
     this.#onMessage = onMessage
   }
 
-  /** True between messages; false when the stream may not end here. */
+  /** Whether no message is partially read. The stream may end only when this is true. */
   get isAtMessageBoundary(): boolean {
     return this.#prefixFilledBytes === 0
   }
 
-  /** Returns the error that ends the call, if the piece holds one. */
+  /**
+   * Parses a chunk and emits the messages that it completes. Returns the error that ends the call
+   * if the data is invalid.
+   */
   push(chunk: Buffer): RpcError | undefined {
     const isClient = this.#options.side === 'client'
     let offset = 0
@@ -130,13 +152,13 @@ export class MessageReader {
         this.#isCompressed = compressedFlag === 1
         this.#bodyFilledBytes = 0
         this.#bodyBytes = length
-        // A server does not take a client's word for what is to come: ten thousand calls that
-        // announce two megabytes each, and send none, are to cost nothing.
+        // A server does not trust the declared length. Ten thousand calls that each declare two
+        // megabytes and send nothing must not use that much memory.
         try {
           const size = isClient ? length : Math.min(length, initialBodyBytes)
           this.#body = this.#takeSpareBuffer(size) ?? Buffer.allocUnsafeSlow(size)
         } catch (cause) {
-          // A limit of gigabytes lets a peer announce more than there is.
+          // If the limit is in the gigabytes, a peer can declare more than can be allocated.
           const details = `no memory for a message of ${length} bytes`
           return new RpcError(Status.resourceExhausted, details, { cause })
         }
@@ -151,7 +173,10 @@ export class MessageReader {
     return spare ?? Buffer.from(message)
   }
 
-  /** Those of another size are given up: most messages of a large answer have the same. */
+  /**
+   * Returns a spare buffer of exactly `size` bytes, if there is one. A buffer of another size is
+   * discarded, because most messages of a large response have the same size.
+   */
   #takeSpareBuffer(size: number): Buffer | undefined {
     const spare = this.#options.spare?.pop()
     return spare?.length === size ? spare : undefined
@@ -191,7 +216,7 @@ export class MessageReader {
     return copiedBytes
   }
 
-  /** Twice as large, so that all in all each byte is copied but a few times. */
+  /** Doubles the message buffer, so that each byte is copied only a few times in total. */
   #growBody(buffer: Buffer, minBytes: number): Buffer {
     const size = Math.min(this.#bodyBytes, Math.max(2 * buffer.length, minBytes))
     const body = Buffer.allocUnsafeSlow(size)
@@ -221,14 +246,14 @@ export class MessageReader {
   }
 }
 
-/** The refusal of a message that this end will not send; undefined if it may go. */
+/** Returns an error if the message is too large to send, and otherwise undefined. */
 export function checkSendSize(message: Uint8Array, maxBytes: number): RpcError | undefined {
   if (message.length <= maxBytes) return undefined
   return tooLargeError('trying to send message', message.length, maxBytes)
 }
 
 function tooLargeError(subject: string, bytes: number, maxBytes: number): RpcError {
-  // Both texts are grpc-go's; only the one for receiving carries its prefix.
+  // Both texts are from grpc-go, where only the one for receiving has the prefix.
   const prefix = subject.startsWith('received') ? 'grpc: ' : ''
   const details = `${prefix}${subject} larger than max (${bytes} vs. ${maxBytes})`
   return new RpcError(Status.resourceExhausted, details, { unprocessed: prefix === '' })

@@ -1,13 +1,16 @@
-// message-queue.ts: received messages between the connection that brings them and the loop that
-// takes them. It holds little: past `bytesMax` it asks for a pause, which closes the flow-control
-// window of the call, so that a slow reader slows its peer and nothing else.
+// `MessageQueue` buffers the received messages of a call until its reader consumes them. Above
+// `highWaterMarkBytes` it pauses the stream, which stops replenishing the call's flow-control
+// window. A slow reader therefore slows down only its own sender.
 import { Fifo } from './fifo.js'
 import type { RpcError } from './status.js'
 
-/** Enough to keep a reader busy while the next window update travels. */
+/** This is enough to keep a reader busy while the next WINDOW_UPDATE is in flight. */
 const highWaterMarkBytes = 256 * 1024
 
-/** What a queued message costs beside its bytes: many tiny ones must count too. */
+/**
+ * The memory that a queued message uses in addition to its bytes, so that many tiny messages also
+ * reach the limit.
+ */
 const overheadBytes = 64
 
 interface PendingRead {
@@ -16,15 +19,19 @@ interface PendingRead {
 }
 
 /**
- * A message that has to wait must not keep all that came from the socket with it: a client could
- * send ever so little of each piece to a call that nobody reads.
+ * Copies a message that is a small view of a large socket buffer, so that queuing it does not
+ * retain the whole buffer. Otherwise a client could pin much memory by sending a few bytes of each
+ * chunk to a call that is not being read.
  */
 function detachFromChunk(message: Buffer): Buffer {
   const isSmallView = message.length + overheadBytes < message.buffer.byteLength / 2
   return isSmallView ? Buffer.from(message) : message
 }
 
-/** One reader only: next() is called again after the last answer was given. */
+/**
+ * The queue supports a single reader: `next()` must not be called until its previous promise has
+ * settled.
+ */
 export class MessageQueue implements AsyncIterator<Buffer, undefined> {
   readonly #source: { pause(): void; resume(): void; onReturn(): void }
   readonly #messages = new Fifo<Buffer>()
@@ -33,7 +40,7 @@ export class MessageQueue implements AsyncIterator<Buffer, undefined> {
   #finalStatus: { error: RpcError | undefined } | undefined
   #pendingRead: PendingRead | undefined
 
-  /** `leave` is called when the reader breaks off its loop. */
+  /** `source.onReturn` is called when the reader exits its loop early. */
   constructor(source: { pause(): void; resume(): void; onReturn(): void }) {
     this.#source = source
   }
@@ -54,7 +61,9 @@ export class MessageQueue implements AsyncIterator<Buffer, undefined> {
     }
   }
 
-  /** No more messages. Those already here are still delivered, then the error if there is one. */
+  /**
+   * Ends the queue. The queued messages are still delivered, followed by `error` if there is one.
+   */
   end(error?: RpcError): void {
     if (this.#finalStatus !== undefined) return
     this.#finalStatus = { error }
@@ -65,7 +74,10 @@ export class MessageQueue implements AsyncIterator<Buffer, undefined> {
     else pendingRead.reject(error)
   }
 
-  /** Ends at once: messages that nobody took are dropped. Without effect after the last one. */
+  /**
+   * Discards the queued messages and ends the queue with `error`. It has no effect if the queue has
+   * ended and is empty.
+   */
   abort(error: RpcError): void {
     if (this.#finalStatus !== undefined && this.#messages.length === 0) return
     this.#messages.clear()
@@ -82,7 +94,7 @@ export class MessageQueue implements AsyncIterator<Buffer, undefined> {
     }
     if (this.#finalStatus !== undefined) {
       const { error } = this.#finalStatus
-      this.#finalStatus = { error: undefined } // an error is told once, as by a generator
+      this.#finalStatus = { error: undefined } // Like a generator, throw the error only once.
       return error === undefined
         ? Promise.resolve({ value: undefined, done: true })
         : Promise.reject(error)
@@ -104,7 +116,7 @@ export class MessageQueue implements AsyncIterator<Buffer, undefined> {
 
   #onConsumed(size: number): void {
     this.#queuedBytes -= size + overheadBytes
-    // Half empty before it flows again, so that the window does not stutter.
+    // Resume only when the queue is half empty, to avoid pausing and resuming for every message.
     if (this.#isPaused && this.#queuedBytes <= highWaterMarkBytes / 2) {
       this.#isPaused = false
       this.#source.resume()

@@ -1,26 +1,27 @@
-// rising.ts: things by number, where thousands come and go each second, each new one with a higher
-// number than all before it.
+// `SortedIdMap` is a map whose integer keys are added in ascending order, as HTTP/2 stream IDs are.
+// It is designed for thousands of insertions and removals per second.
 //
-// A Map would do, were it not for V8: when the table of a Map is full of what was deleted, it takes
-// a new one and has the old one point to it. Once one table has grown old, all later ones stay
-// until the next full collection, with whatever was in them. Here the same places are used again:
+// A `Map` would retain garbage in V8. When its hash table fills up with deleted entries, V8
+// allocates a new table and links the old one to it. Once one table is in the old generation, all
+// later tables and their contents survive until the next full collection. This class reuses the
+// slots of two parallel arrays instead:
 //
-//     numbers  5 6 7 8        items  a . c d        6 has gone; the gap is closed later
+//     ids  5 6 7 8        items  a . c d        6 was removed; the gap is compacted later
 
-/** So many gaps are always allowed: closing them moves all that stands behind them. */
+/** The number of gaps that is always tolerated, because compaction moves every later item. */
 const toleratedGaps = 16
 
-/** With nothing in it, more places than these are given back. */
+/** When the map becomes empty, arrays with more slots than this are released. */
 const maxRetainedSlots = 1024
 
 export class SortedIdMap<Item> {
   #ids: number[] = []
   #items: (Item | undefined)[] = []
-  /** Places in use; behind them only undefined follows. */
+  /** The number of slots in use, including gaps. All later items are undefined. */
   #usedSlots = 0
   size = 0
 
-  /** `number` is above all that are there. */
+  /** Adds an item. `id` must be greater than every ID in the map. */
   add(id: number, item: Item): void {
     if (this.#usedSlots >= 2 * this.size + toleratedGaps) this.#compact()
     this.#ids[this.#usedSlots] = id
@@ -33,7 +34,7 @@ export class SortedIdMap<Item> {
     return index < 0 ? undefined : this.#items[index]
   }
 
-  /** It is not there any more. */
+  /** Removes the item with this ID and returns it. */
   remove(id: number): Item | undefined {
     const index = this.#indexOf(id)
     const item = index < 0 ? undefined : this.#items[index]
@@ -44,7 +45,7 @@ export class SortedIdMap<Item> {
     return item
   }
 
-  /** By rising number. */
+  /** Returns the items in ascending order of ID. */
   values(): Item[] {
     return this.#items.filter((item) => item !== undefined)
   }
@@ -58,7 +59,7 @@ export class SortedIdMap<Item> {
     this.#items = []
   }
 
-  /** Where it is, or was; -1: it is gone for longer, or never came. */
+  /** Returns the index of the slot for `id`, which may be a gap, or -1 if there is no such slot. */
   #indexOf(id: number): number {
     let low = 0
     let high = this.#usedSlots - 1

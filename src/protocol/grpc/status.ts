@@ -1,5 +1,5 @@
-// status.ts: how a gRPC call ends. Codes and their Go names (the spelling that etcd's tools
-// print), the error that carries them, and what an HTTP answer without a gRPC status stands for.
+// This module defines the gRPC status codes, their Go names (which etcd's tools print), the
+// `RpcError` that carries a status, and the mapping from HTTP status codes.
 
 export const Status = {
   ok: 0,
@@ -23,7 +23,7 @@ export const Status = {
 
 export type StatusCode = (typeof Status)[keyof typeof Status]
 
-/** In the order of the codes. */
+/** The Go name of each status, indexed by code. */
 export const statusNames = [
   'OK',
   'Canceled',
@@ -52,13 +52,16 @@ export function isStatusCode(value: unknown): value is StatusCode {
   return Number.isInteger(value) && (value as number) >= 0 && (value as number) <= 16
 }
 
-/** A call that ended with another status than OK. */
+/** The error of a call that ended with a status other than OK. */
 export class RpcError extends Error {
   override readonly name = 'RpcError'
   readonly code: StatusCode
-  /** The status message as the peer gave it, without the decoration of `message`. */
+  /** The status message as the peer sent it, without the prefix that `message` adds. */
   readonly details: string
-  /** True only when it is certain that no handler saw the call, so that it may be sent again. */
+  /**
+   * True only if it is certain that no server handler received the call, so that it is safe to
+   * retry.
+   */
   readonly unprocessed: boolean
 
   constructor(
@@ -74,12 +77,18 @@ export class RpcError extends Error {
   }
 }
 
-/** `unprocessed`: the call had not been sent. */
+/**
+ * Returns the error for a call on a channel that is closing. `unprocessed` is true if the call had
+ * not been sent.
+ */
 export function closingError(options: { unprocessed: boolean }): RpcError {
   return new RpcError(Status.canceled, 'grpc: the client connection is closing', options)
 }
 
-/** What an HTTP status means when the answer has no grpc-status (the table of the gRPC spec). */
+/**
+ * Maps the HTTP status of a response without grpc-status to a gRPC status, as the gRPC
+ * specification defines.
+ */
 export function statusFromHttp(httpStatus: number): StatusCode {
   switch (httpStatus) {
     case 400:

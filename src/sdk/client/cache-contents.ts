@@ -1,20 +1,20 @@
-// copy.ts: keys with their values as they were at one revision, and how two such copies are
-// compared without their values.
+// This module defines the contents of a `Cache` at one revision, and compares them with the
+// server's keys without reading any values.
 
 import type { PackedMap } from './packed-map.js'
 import type { PackedValue } from './packed-page.js'
 
 export interface CacheContents<T> {
   readonly entries: PackedMap<T>
-  /** Keys whose value was never valid, with the revision of their change. */
+  /** Keys that have never had a valid value, with their modification revisions. */
   readonly invalidKeys: Map<string, number>
   readonly revision: number
 }
 
-/** What a cluster says of the same keys, by which a copy is compared with them. */
+/** The server's summary of the cached key range, against which the cache is checked. */
 export interface RangeSummary {
   readonly count: number
-  /** Those that were changed last, the newest first. */
+  /** The most recently modified keys, newest first. */
   readonly newest: readonly { readonly key: string; readonly modRevision: number }[]
 }
 
@@ -22,23 +22,27 @@ export interface CacheUpdate<T> {
   readonly key: string
   readonly isDeletion: boolean
   readonly modRevision: number
-  /** undefined: the value is not valid. */
+  /** Undefined if the value is invalid or the key was deleted. */
   readonly parsed: PackedValue<T> | undefined
 }
 
-/** Without a valid value that of `old` stays. */
+/**
+ * Stores a put in the contents. If the new value is invalid, the key keeps its value from `old`.
+ */
 export function applyPut<T>(
   { entries, invalidKeys }: Pick<CacheContents<T>, 'entries' | 'invalidKeys'>,
   { key, modRevision, parsed, old }: Omit<CacheUpdate<T>, 'isDeletion'> & { old: PackedMap<T> },
 ): void {
   if (parsed !== undefined) entries.set(key, modRevision, parsed)
-  // It is there, so it has a value of this type.
+  // The key exists in `old`, so its value is a T.
   else if (old.revisionOf(key) > 0) entries.set(key, modRevision, { value: old.get(key) as T })
   else invalidKeys.set(key, modRevision)
   if (invalidKeys.size > 0 && entries.revisionOf(key) > 0) invalidKeys.delete(key)
 }
 
-/** As far as can be told without the values. */
+/**
+ * Returns whether the contents match the summary, as far as that can be determined without values.
+ */
 export function matchesSummary(
   { entries, invalidKeys }: Pick<CacheContents<unknown>, 'entries' | 'invalidKeys'>,
   { count, newest }: RangeSummary,
@@ -46,7 +50,8 @@ export function matchesSummary(
   if (entries.size + invalidKeys.size !== count) return false
   const revisionOf = (key: string) => entries.revisionOf(key) || invalidKeys.get(key)
   if (newest.some(({ key, modRevision }) => revisionOf(key) !== modRevision)) return false
-  // And no other key of the copy is as new. Of the last revision only some may have been told.
+  // The cache must have no other key that is as new. The oldest revision in the summary is
+  // excluded, because its keys may be listed only in part.
   const oldestListed = newest.at(-1)?.modRevision ?? 0
   let newerCount = newest.filter(({ modRevision }) => modRevision > oldestListed).length
   newerCount -= entries.countNewerThan(oldestListed)

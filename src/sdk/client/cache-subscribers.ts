@@ -1,7 +1,11 @@
-// followers.ts: tells the changes of a copy to those who follow it, each at his own pace. What
-// waits for a slow one is limited by the number of keys: of each there is the newest change alone.
+// This module delivers the changes of a `Cache` to its subscribers, each at its own pace. The
+// backlog of a slow subscriber is bounded by the number of keys, because only the newest change of
+// each key is kept.
 
-/** A change of the copy. The values are `undefined` where there is no key. */
+/**
+ * A change to a cached key. `value` is undefined if the key was deleted, and `previous` if it was
+ * created.
+ */
 export interface CacheChange<T = string> {
   readonly key: string
   readonly value: T | undefined
@@ -13,12 +17,14 @@ type NextResult<T> = IteratorResult<CacheChange<T>, void>
 export class CacheSubscribers<T> {
   readonly #subscribers = new Set<Subscriber<T>>()
 
-  /** Whether a change has to be told at all. */
+  /** Whether there are any subscribers, so that callers can skip building changes. */
   get hasAny(): boolean {
     return this.#subscribers.size > 0
   }
 
-  /** From now on, whenever the first change is asked for. */
+  /**
+   * Subscribes immediately: changes are buffered from this call on, not from the first `next()`.
+   */
   subscribe(
     signal: AbortSignal | undefined,
   ): AsyncIterableIterator<CacheChange<T>, void, undefined> {

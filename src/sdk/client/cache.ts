@@ -1,12 +1,12 @@
-// cache.ts: a live copy of all keys with a prefix, read without a call. First everything is read at
-// one revision, then a watch goes on from the next:
+// `Cache` is a live in-memory copy of all keys with a prefix, which is read without any RPC. It
+// loads all keys at one revision and then watches from the next:
 //
-//     read at 40          41, 42, … by the watch          compacted, or restored: read anew, beside
-//     |-------------------|-------------------------------|---- the old copy stays until then
+//     load at 40          41, 42, … from the watch        compacted or restored: reload
+//     |-------------------|-------------------------------|---- the old copy is served meanwhile
 //
-// Whether a cluster was restored from a backup shows when the watch goes on over another
-// connection: the cluster may have another ID, or begin to count its elections again; else the keys
-// of that moment are compared by their number and by those that were changed last.
+// Whenever the watch resumes on a new connection, the cache checks whether the cluster was restored
+// from a backup: the cluster ID may have changed or the Raft term may have decreased. It also
+// compares the number of keys and the most recently modified keys with its own.
 
 import type { Connection, Watch } from '../../connection/connection.js'
 import { cancelReason } from '../../connection/errors.js'
@@ -31,26 +31,29 @@ import type { CallSettings, ClientLink } from './link.js'
 import { PackedMap } from './packed-map.js'
 import type { PackedValue } from './packed-page.js'
 
-/** How to keep a copy. */
+/** Options for `Etcd.cache()`. */
 export interface CacheSettings<T = string> extends CallSettings {
-  /** Values are JSON, and checked by this: any Standard Schema, as of zod or valibot. */
+  /**
+   * Parses each value as JSON and validates it with this Standard Schema, such as a zod or valibot
+   * schema.
+   */
   schema?: StandardSchema<T>
-  /** Makes something else of the text of a value. */
+  /** Converts the text of each value. It is ignored if `schema` is set. */
   parse?: (value: string, key: string) => T
   /**
-   * Called when a value cannot be parsed; the copy keeps the one before. Default: a warning of the
-   * process.
+   * Called when a value cannot be parsed, in which case the cache keeps the previous value, or when
+   * updating the cache fails. Default: emits a process warning.
    */
   onError?: (error: unknown) => void
 }
 
-/** Between attempts when etcd is away, or refuses. */
+/** The delay between attempts while etcd is unreachable or rejects the watch. */
 const retryDelayMs = 500
 
-/** Between questions how far the copy is, while somebody waits for that. */
+/** The interval between progress requests while a caller waits in `reaches()`. */
 const progressIntervalMs = 50
 
-/** By how many keys a cluster is recognized. */
+/** The number of most recently modified keys that are compared to detect a restore. */
 const comparedKeyCount = 100
 
 interface CacheDeps<T> {
@@ -58,16 +61,16 @@ interface CacheDeps<T> {
   readonly connection: Connection
   readonly range: KeyRange
   readonly prefixLength: number
-  /** `cache "app/"`, for errors. */
+  /** Names the cache in error messages, such as `cache "app/"`. */
   readonly label: string
-  /** Of each call. */
+  /** The timeout of each call. */
   readonly timeoutMs: number
-  /** undefined: the copy is one of texts. */
+  /** Undefined if the values are kept as text. */
   readonly parse: ((value: string, key: string) => T | Promise<T>) | undefined
   onError(error: unknown): void
 }
 
-/** Which keys, and how errors call the copy. */
+/** The keys to cache, and the label for error messages. */
 export type CacheTarget = Pick<CacheDeps<unknown>, 'label' | 'range' | 'prefixLength'>
 
 export async function openCache<T>(
@@ -90,7 +93,10 @@ const warn = (error: unknown): void => {
   process.emitWarning(error instanceof Error ? error : String(error))
 }
 
-/** A live copy of all keys with a prefix. It reads like a Map. */
+/**
+ * A live in-memory copy of all keys with a prefix, with the read methods of a Map. Create one with
+ * `Etcd.cache()`.
+ */
 export class Cache<T = string> {
   readonly #deps: CacheDeps<T>
   readonly #abortController = new AbortController()
@@ -100,17 +106,18 @@ export class Cache<T = string> {
   #invalidKeys = new Map<string, number>()
   #revision = 0
   #restoreCheck: Promise<void> | undefined
-  /** Of the last answer. */
+  /** The header of the last watch response. */
   #header: ResponseHeader | undefined
   #isProgressOrdered: Promise<boolean> | undefined
   #watch: Watch | undefined
   #updateLoop: Promise<void> = Promise.resolve()
 
-  /** Of openCache(). */
+  /** Internal: use `Etcd.cache()` to create a cache. */
   constructor(deps: CacheDeps<T>) {
     this.#deps = deps
   }
 
+  /** Returns the cached value, or undefined if the key does not exist. */
   get(key: string): T | undefined {
     return this.#entries.get(key)
   }
@@ -123,7 +130,7 @@ export class Cache<T = string> {
     return this.#entries.size
   }
 
-  /** In the order of etcd, like all that follow. */
+  /** Iterates over the keys in etcd's order (bytewise), as all iterators of the cache do. */
   *keys(): IterableIterator<string> {
     for (const [key] of this.#entries) yield key
   }
@@ -144,19 +151,22 @@ export class Cache<T = string> {
     for (const [key, value] of this) callback(value, key, this)
   }
 
-  /** The copy has everything up to this revision. */
+  /** The revision up to which the cache contains every change. */
   get revision(): number {
     return this.#revision
   }
 
-  /** At which the key was changed last, for `ifRevision` of put(); 0: there is no such key. */
+  /**
+   * Returns the revision at which the key was last modified, or 0 if it does not exist. It can be
+   * passed as `ifRevision` to `put()`.
+   */
   revisionOf(key: string): number {
     return this.#entries.revisionOf(key)
   }
 
   /**
-   * Resolves when the copy has everything up to a revision. Default: up to the newest that this
-   * client has heard of, its own writes included.
+   * Resolves when the cache contains every change up to `revision`. The default is the newest
+   * revision that this client has seen, including its own writes.
    */
   async reaches(revision?: number, { timeout, signal }: CallSettings = {}): Promise<void> {
     const { link, label } = this.#deps
@@ -174,14 +184,14 @@ export class Cache<T = string> {
   }
 
   /**
-   * The changes from now on. Who is slow gets of each key the newest change alone, with the value
-   * that he saw last as `previous`.
+   * Iterates over the changes from now on. A slow consumer receives only the newest change of each
+   * key, with the last value that it saw as `previous`.
    */
   changes({ signal }: { signal?: AbortSignal } = {}): AsyncIterableIterator<CacheChange<T>> {
     return this.#subscribers.subscribe(signal)
   }
 
-  /** Ends it. What it has can still be read. */
+  /** Stops updating the cache. Its contents remain readable. */
   async close(): Promise<void> {
     this.#deps.link.releases.delete(this.#release)
     this.#abortController.abort()
@@ -189,14 +199,14 @@ export class Cache<T = string> {
     await this.#updateLoop
   }
 
-  /** The same, at the end of a block with `await using`. */
+  /** Calls `close()` at the end of an `await using` block. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close()
   }
 
   readonly #release = (): Promise<void> => this.close()
 
-  /** Resolves when the copy is complete. */
+  /** Internal: loads all keys and starts watching. `Etcd.cache()` calls it. */
   async begin({ signal }: CallSettings): Promise<void> {
     this.#replaceContents(await this.#load(signal))
     this.#deps.link.releases.add(this.#release)
@@ -234,7 +244,7 @@ export class Cache<T = string> {
     }
   }
 
-  /** Returns false when the copy has to be made anew. */
+  /** Applies watch events until the watch ends. Returns false if the cache must be reloaded. */
   async #watchChanges(): Promise<boolean> {
     const { connection, range } = this.#deps
     const reload = new AbortController()
@@ -253,7 +263,7 @@ export class Cache<T = string> {
         throw new Error(cancelReason(response))
       }
       const updates = await this.#parseEvents(response)
-      // Nothing of another history comes into this copy.
+      // Wait for the restore check, so that no events from a different history enter the cache.
       await this.#restoreCheck
       if (reload.signal.aborted) return false
       this.#header = response.header
@@ -264,7 +274,10 @@ export class Cache<T = string> {
     return !reload.signal.aborted
   }
 
-  /** Those of one answer. A value that cannot be parsed changes nothing. */
+  /**
+   * Decodes and parses the events of one response. A value that cannot be parsed leaves the cached
+   * value unchanged.
+   */
   async #parseEvents({ events }: WatchResponse): Promise<CacheUpdate<T>[]> {
     const updates: CacheUpdate<T>[] = []
     for (const event of events) {
@@ -291,7 +304,7 @@ export class Cache<T = string> {
     }
   }
 
-  /** From one moment to the next: readers never see half of it. */
+  /** Replaces the contents synchronously, so that readers never see a partial update. */
   #replaceContents({ entries, invalidKeys, revision }: CacheContents<T>): void {
     const previousEntries = this.#entries
     this.#entries = entries
@@ -329,7 +342,8 @@ export class Cache<T = string> {
       }
     }
     const revision = await source.revision()
-    // The cluster has gone back, by a restore: what was heard before will not come again.
+    // A restore has set the cluster back, so the revision that the client saw earlier is no longer
+    // meaningful.
     if (revision < seenRevision) link.revision = revision
     return { ...copy, revision }
   }
@@ -338,7 +352,7 @@ export class Cache<T = string> {
     return bytes.toString('utf8', keyFrom + this.#deps.prefixLength, keyTo)
   }
 
-  /** undefined: the value is not valid. */
+  /** Returns the value in the form in which it is stored, or undefined if it is invalid. */
   async #parseValue(
     key: string,
     { value: text }: KeyValueView,
@@ -362,7 +376,10 @@ export class Cache<T = string> {
     else await this.#catchUp()
   }
 
-  /** For servers whose progress says nothing: the copy is up to date if the keys are the same. */
+  /**
+   * The fallback for servers whose progress notifications are unreliable: the cache is current if
+   * its keys match the server's.
+   */
   async #catchUp(): Promise<void> {
     const startRevision = this.#revision
     const serverState = await this.#fetchSummary().catch(() => undefined)
@@ -374,9 +391,13 @@ export class Cache<T = string> {
     if (isUpToDate) this.#advanceTo(Number(serverState.header?.revision ?? 0))
   }
 
-  /** The watch goes on elsewhere: is that the history that it comes from? */
+  /**
+   * Checks, after the watch has resumed, that the cluster still has the same history. Aborts
+   * `reload` if it does not.
+   */
   async #checkForRestore(revision: number, reload: AbortController): Promise<void> {
-    // Where it is not known, as of a revision that is still to come, the copy is made anew.
+    // If the state cannot be read, for example because the cluster has not reached the revision,
+    // the cache is reloaded.
     const serverState = await this.#fetchSummary(revision).catch(() => undefined)
     const contents = { entries: this.#entries, invalidKeys: this.#invalidKeys }
     const isSame = serverState !== undefined && isSameCluster(serverState.header, this.#header)
@@ -405,12 +426,15 @@ export class Cache<T = string> {
   }
 }
 
-/** A cluster never goes back in its elections; one that is made from a backup begins anew. */
+/**
+ * A cluster's Raft term never decreases, but it starts again in a cluster that was restored from a
+ * backup.
+ */
 const isSameCluster = (header?: ResponseHeader, previous?: ResponseHeader): boolean =>
   header?.cluster_id === previous?.cluster_id &&
   BigInt(header?.raft_term ?? 0) >= BigInt(previous?.raft_term ?? 0)
 
-/** Up to which everything has come, says the answer. */
+/** Returns the revision up to which a response shows that all events have been delivered. */
 function deliveredRevision({ events, created, header }: WatchResponse): number | undefined {
   const last = events.at(-1)
   if (last instanceof LazyEvent) return last.change.pair.modRevision

@@ -1,4 +1,5 @@
-// call-report.ts: what a program is told of every call, for traces, metrics and logs.
+// This module defines the report that the client passes to `onCall` after each RPC attempt, for
+// tracing, metrics and logging.
 import { inspect } from 'node:util'
 import type { CallAttempt } from '../../connection/observed-channel.js'
 import {
@@ -9,18 +10,23 @@ import {
   WatchRequest,
 } from '../../protocol/etcd/gen/rpc.js'
 
-/** One attempt of one call, when it is over. A watch or a lease is one call, told at its end. */
+/**
+ * Describes one finished attempt of an RPC. A stream, such as a watch or lease keep-alive, counts
+ * as one call and is reported when it ends.
+ */
 export class CallReport {
-  /** As etcd has it: `KV/Range`, `KV/Put`, `KV/Txn`, `Watch/Watch`, ... */
+  /** The gRPC service and method, such as `KV/Range`, `KV/Put`, `KV/Txn` or `Watch/Watch`. */
   readonly method: string
-  /** The member that was asked, host:port; undefined: none could be reached. */
+  /**
+   * The member that the request was sent to, as host:port, or undefined if none could be reached.
+   */
   readonly member: string | undefined
-  /** From 1; larger when the call was sent again. */
+  /** The attempt number: 1 for the first attempt, higher for retries. */
   readonly attempt: number
   readonly durationMs: number
   readonly sentBytes: number
   readonly receivedBytes: number
-  /** What it ended with; undefined: it went well. */
+  /** The error with which the attempt failed, or undefined if it succeeded. */
   readonly error: unknown
   readonly #request: Uint8Array
 
@@ -36,24 +42,26 @@ export class CallReport {
   }
 
   /**
-   * The first key that the call is about, with the prefix of the client. Read from the request when
-   * it is asked for.
+   * The first key of the request, including the client's prefix. It is decoded from the request on
+   * access.
    */
   get key(): string | undefined {
     return this.#range?.key
   }
 
-  /** The first key behind those that it is about; undefined: it is about one. */
+  /**
+   * The exclusive end of the request's key range, or undefined if the request is for a single key.
+   */
   get rangeEnd(): string | undefined {
     return this.#range?.rangeEnd
   }
 
-  /** With the keys, for logs. */
+  /** Returns the report as a plain object for logging, including `key` and `rangeEnd`. */
   toJSON(): object {
     return Object.assign({ method: this.method, key: this.key, rangeEnd: this.rangeEnd }, this)
   }
 
-  /** What `console.log` shows. */
+  /** Makes `console.log` print the same fields as `toJSON()`. */
   [inspect.custom](): object {
     return this.toJSON()
   }
@@ -71,7 +79,7 @@ interface RequestRange {
 }
 
 function decodeRange(method: string, bytes: Uint8Array): RequestRange | undefined {
-  // Fields of bytes are what the whole is, and keys are buffers.
+  // Decoded byte fields have the same type as the input, and keys must be Buffers.
   const request = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
   switch (method) {
     case 'KV/Range':
@@ -90,7 +98,7 @@ function decodeRange(method: string, bytes: Uint8Array): RequestRange | undefine
   }
 }
 
-/** A transaction is known by the first key that it writes, reads or compares. */
+/** Returns the first key that a transaction reads or writes, or else the first that it compares. */
 function firstTxnRange({ success, failure, compare }: TxnRequest): RequestRange | undefined {
   for (const operation of [...success, ...failure]) {
     const range = operation.request_put ?? operation.request_delete_range ?? operation.request_range

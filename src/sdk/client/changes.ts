@@ -1,6 +1,6 @@
-// changes.ts: changes of keys as a program follows them: none lost, none twice, whatever happens to
-// connections. With `initial` the keys that are there come first, as they were at one revision; the
-// changes go on from the next one, so that nothing falls between.
+// This module implements `Etcd.watch()`: an async iterator that delivers every change exactly once,
+// even across reconnects. With `initial`, the existing keys come first, read at a single revision,
+// and the watch starts at the next revision so that nothing is missed.
 
 import type { Connection, WatchCreate } from '../../connection/connection.js'
 import { cancelReason } from '../../connection/errors.js'
@@ -17,37 +17,49 @@ import { Entry } from './entry.js'
 import { TimeoutError } from './errors.js'
 import type { ClientLink } from './link.js'
 
-/** How to follow changes. */
+/** Options for `Etcd.watch()` and `Etcd.watchKey()`. */
 export interface WatchSettings {
-  /** First every key that is there, each as a put. */
+  /** Delivers every existing key first, each as a put. */
   initial?: boolean
-  /** Start at this revision, which may be past, instead of now. */
+  /** Starts at this revision, which may be in the past, instead of now. */
   fromRevision?: number
-  /** Have `previous` filled in. */
+  /** Includes the previous state of the key in each change, as `previous`. */
   previous?: boolean
-  /** How long the watch may take to begin; later it survives any outage. Default: the client's. */
+  /**
+   * How long the watch may take to start. Once started, it survives any outage. Default: the
+   * client's timeout.
+   */
   timeout?: Duration
-  /** Ends the iteration. */
+  /** Ends the iteration when aborted. */
   signal?: AbortSignal
 }
 
-/** One change of one key, with the key as it then was. Of a deleted key the value is empty. */
+/**
+ * A change to one key, with the state of the key after the change. The value of a deleted key is
+ * empty.
+ */
 export type Change = Entry & {
   readonly type: 'put' | 'delete'
-  /** The key was there when the watch began. */
+  /** True if this is an existing key delivered because of the `initial` option. */
   readonly isInitial: boolean
-  /** The key as it was before, where that was asked for and is still known. */
+  /**
+   * The state of the key before the change, if the `previous` option is set and etcd still has that
+   * state.
+   */
   readonly previous: Entry | undefined
 }
 
-/** The changes, for `for await`. */
+/** A stream of changes, to be consumed with `for await`. */
 export interface Changes extends AsyncIterableIterator<Change, void, undefined> {
-  /** Begins the watch, if nobody has iterated yet: what is written from now on will come. */
+  /**
+   * Starts the watch if iteration has not started it yet. Every write made after this resolves will
+   * be delivered.
+   */
   ready(): Promise<void>
   return(): Promise<IteratorResult<Change, void>>
 }
 
-/** Which keys, and how errors call the watch. */
+/** The keys to watch, and the label for error messages. */
 export interface WatchTarget {
   label: string
   range: KeyRange
@@ -64,10 +76,10 @@ export function watchChanges(
   let startPromise: Promise<void> | undefined
   let batch: Batch = []
   let index = 0
-  /** Calls of next() that wait: each takes its change when those before have theirs. */
+  /** The number of pending `next()` calls. They receive their changes in call order. */
   let waitingCount = 0
   let queueTail = Promise.resolve()
-  /** The first batch is empty and says that the watch has begun. */
+  /** The first batch is empty and signals that the watch has started. */
   const ready = (): Promise<void> => {
     startPromise ??= batches.next().then(() => {})
     return startPromise
@@ -80,14 +92,15 @@ export function watchChanges(
       batch = value
       index = 0
     }
-    // Made one by one: a garbage collection amid a large batch would find thousands of them.
+    // Create changes one at a time, so that a garbage collection during a large batch does not find
+    // thousands of live objects.
     return { done: false, value: toChange(batch[index++], target.prefixLength) }
   }
   const nextChangeQueued = async (): Promise<IteratorResult<Change, void>> => {
     const predecessor = queueTail
     let finishTurn = (): void => {}
-    // Not the promise that the program awaits: the trace of an error leads to its line only as long
-    // as nobody else waits for the same one.
+    // Queue on a separate promise: an async stack trace leads to the caller's line only if the
+    // caller alone awaits its promise.
     queueTail = new Promise((resolve) => {
       finishTurn = resolve
     })
@@ -119,7 +132,7 @@ class WatchReader {
   readonly #target: WatchTarget
   readonly #settings: WatchSettings
   readonly #abortController = new AbortController()
-  /** Aborted when the program wants no more, or when the watch takes too long to begin. */
+  /** Aborted when the consumer stops, or when the watch takes too long to start. */
   readonly stopSignal: AbortSignal
 
   constructor(link: ClientLink, target: WatchTarget, settings: WatchSettings) {
@@ -138,7 +151,8 @@ class WatchReader {
     const { label } = this.#target
     const { initial, fromRevision, signal, timeout } = this.#settings
     const timeoutMs = this.#link.resolveTimeoutMs(timeout)
-    // A program that begins anew whenever a watch ends would do so for ever.
+    // Throw on a closed client; otherwise a program that restarts a watch whenever it ends would
+    // loop forever.
     this.#link.checkOpen()
     try {
       const connection = await this.#link.connection({ timeout, signal })
@@ -151,7 +165,7 @@ class WatchReader {
     }
   }
 
-  /** What is there. Returns the revision after it. */
+  /** Yields the existing keys and returns the revision at which the watch must start. */
   async *#readInitial(
     connection: Connection,
     timeoutMs: number,
@@ -198,7 +212,10 @@ class WatchReader {
 type Batch = readonly (KeyValueView | Event)[]
 type PartialChange = { -readonly [K in keyof Change]?: Change[K] }
 
-/** One after the other: Object.assign() takes longer than all the rest of a change. */
+/**
+ * Assigns the fields one by one, because Object.assign() takes longer than all other work for a
+ * change.
+ */
 function toChange(stored: Batch[number] | undefined, prefixLength: number): Change {
   const isInitial = stored instanceof KeyValueView
   if (!(isInitial || stored instanceof LazyEvent)) throw new Error('the watch was to decode late')
@@ -209,11 +226,14 @@ function toChange(stored: Batch[number] | undefined, prefixLength: number): Chan
   change.type = event.isDeletion ? 'delete' : 'put'
   change.isInitial = isInitial
   change.previous = event.previous && new Entry(event.previous, prefixLength)
-  // Now it has all that makes an entry a change.
+  // The entry now has all fields of a Change.
   return change as Change
 }
 
-/** History that is gone has a code of its own: whoever follows has to begin anew. */
+/**
+ * Returns the error for a canceled watch. Compaction has its own code, because the consumer must
+ * then start over.
+ */
 function cancellationError(response: WatchResponse): EtcdError {
   if (response.compact_revision !== '0') return new EtcdError('compacted')
   const message = cancelReason(response)

@@ -1,4 +1,5 @@
-// client.ts: the package's entry tsctl/client: a client of etcd for programs.
+// This module is the package entry point `tsctl/client`: the etcd client library, without the
+// server and the snapshot functions.
 
 export type {
   Connection,

@@ -1,6 +1,6 @@
-// connect.ts: the connection layer for programs: the services of etcd as typed messages, on the
-// clock and the network of this machine. Etcd stands on it, and so can whoever needs more than Etcd
-// has.
+// This module exposes the low-level connection to library users: etcd's services as typed messages,
+// using the system clock and network. `Etcd` is built on it, and programs can use it directly for
+// anything that `Etcd` does not offer.
 
 import { connect as connectWith } from '../../connection/connect.js'
 import type { Connection, ConnectOptions } from '../../connection/connection.js'
@@ -11,16 +11,19 @@ import { systemEnvironment } from '../../platform/environment.js'
 import { systemRandom } from '../../platform/random.js'
 import { CallReport } from './call-report.js'
 
-/** Options of connect(): the endpoints, and what differs from etcdctl's own defaults. */
+/** Options for `connect()`. Only `endpoints` is required. */
 export type ClientOptions = Pick<ConnectOptions, 'endpoints'> &
   Partial<ConnectOptions> & {
-    /** Ends every call and stream of the connection. */
+    /** Cancels every call and stream of the connection when aborted. */
     signal?: AbortSignal
-    /** Called after every attempt of every call, for traces and metrics. */
+    /** Called after every attempt of every call, for tracing and metrics. */
     onCall?: ((call: CallReport) => void) | undefined
   }
 
-/** Connects to a cluster. Nothing is dialled before the first call, unless there is a user. */
+/**
+ * Creates a connection to a cluster. It does not dial until the first call, unless `user` is set
+ * and has to be authenticated.
+ */
 export async function connect({ signal, onCall, ...options }: ClientOptions): Promise<Connection> {
   const defaults: Omit<ConnectOptions, 'endpoints'> = {
     isSpread: true,
@@ -44,7 +47,7 @@ const withCallReports = (channel: Channel, onCall: (call: CallReport) => void): 
       try {
         onCall(new CallReport(attempt))
       } catch (error) {
-        // The call went as it went, whatever becomes of the report.
+        // An error in the callback must not change the outcome of the call.
         process.emitWarning(error instanceof Error ? error : String(error))
       }
     },

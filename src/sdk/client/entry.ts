@@ -1,13 +1,14 @@
-// entry.ts: a stored key with its value, as programs read it: texts and numbers, so that it prints,
-// compares and turns into JSON as one expects; the bytes behind the texts are there, too.
+// `Entry` is a key-value as the client library returns it. Its fields are strings and numbers, so
+// it prints, compares and serializes to JSON as expected; the raw bytes are available through
+// getters.
 import type { KeyValue } from '../../protocol/etcd/gen/kv.js'
 import { KeyValueView } from '../../protocol/etcd/key-value-view.js'
 import { parseJson } from './json-values.js'
 
-/** A key or value: text, or bytes that need not be text. */
+/** A key or value: a string (stored as UTF-8) or raw bytes. */
 export type Data = string | Uint8Array
 
-/** @throws TypeError */
+/** Converts a key or value to a Buffer. Throws a TypeError if it is neither a string nor bytes. */
 export function toBuffer(data: Data): Buffer {
   if (typeof data === 'string') return Buffer.from(data)
   if (data instanceof Uint8Array) return Buffer.from(data.buffer, data.byteOffset, data.byteLength)
@@ -17,18 +18,18 @@ export function toBuffer(data: Data): Buffer {
   )
 }
 
-/** What the server knows of a key. */
+/** A key with its value and metadata. */
 export class Entry {
-  /** Without the prefix of the client that read it. */
+  /** The key, without the prefix of the client that read it. */
   readonly key: string
   readonly value: string
   /** The revision at which the key was created. */
   readonly createRevision: number
-  /** The revision at which it was changed last. */
+  /** The revision at which the key was last modified. */
   readonly modRevision: number
-  /** How often it was written since it was created: 1 at first. */
+  /** The number of writes to the key since it was created, starting at 1. */
   readonly version: number
-  /** ID of its lease, in hexadecimal; undefined: it has none. */
+  /** The ID of the key's lease in hexadecimal, or undefined if it has none. */
   readonly lease: string | undefined
   readonly #stored: StoredKey
   readonly #prefixLength: number
@@ -37,7 +38,8 @@ export class Entry {
     this.#stored = stored
     this.#prefixLength = prefixLength
     if (stored instanceof KeyValueView) {
-      // Without a Buffer for each, which would take longer than the text.
+      // Decode in place, because creating a Buffer for each field would take longer than decoding
+      // the text.
       const { bytes, keyFrom, keyTo, valueFrom, valueTo } = stored
       this.key = bytes.toString('utf8', keyFrom + prefixLength, keyTo)
       this.value = bytes.toString('utf8', valueFrom, valueTo)
@@ -52,22 +54,23 @@ export class Entry {
     this.lease = numbers.lease === 0n ? undefined : BigInt.asUintN(64, numbers.lease).toString(16)
   }
 
-  /** For keys that are not text. */
+  /** The key as raw bytes, for keys that are not UTF-8 text. */
   get keyBytes(): Buffer {
     return this.#stored.key.subarray(this.#prefixLength)
   }
 
-  /** For values that are not text. */
+  /** The value as raw bytes, for values that are not UTF-8 text. */
   get valueBytes(): Buffer {
     return this.#stored.value
   }
 
-  /** The value as JSON. @throws SyntaxError */
+  /** Parses the value as JSON. Throws a SyntaxError if it is not valid JSON. */
   json<T = unknown>(): T {
     return parseJson(this.key, this.value)
   }
 }
 
+/** A key-value whose 64-bit fields have been converted from decimal strings. */
 export interface StoredKey {
   readonly key: Buffer
   readonly value: Buffer

@@ -1,11 +1,13 @@
-// errors.ts: what a failed call of the client throws. There are three classes, each with a `code`:
+// This module converts failures into the errors that the client library throws. There are three
+// classes, each with a `code`:
 //
-//   EtcdError        etcd was asked and said no; nothing was done, unless the message says so
-//   TimeoutError     no answer within the time limit
-//   ConnectionError  the connection broke, or the client cannot have one
+//   EtcdError        etcd rejected the request; it had no effect unless the message states otherwise
+//   TimeoutError     no response arrived within the timeout
+//   ConnectionError  the connection was lost or could not be established
 //
-// The layers below have more of them, and Go's words. Here each becomes one of the three; its
-// message begins with the call (`put "a"`) and ends with what to do, where there is something.
+// The lower layers have more error classes and use the wording of etcd's Go client. Each is mapped
+// to one of the three, with a message that starts with the call (`put "a"`) and ends with advice
+// where there is any.
 
 import { ConnectionError, ContextError } from '../../connection/errors.js'
 import { SourceError } from '../../data/keyspace/source.js'
@@ -13,11 +15,17 @@ import { EtcdError, type EtcdErrorCode } from '../../protocol/etcd/rpc-errors.js
 import { DialError } from '../../protocol/grpc/client/channel.js'
 import { RpcError, Status } from '../../protocol/grpc/status.js'
 
-/** No answer within the time limit. `cause` says what was in the way, where that is known. */
+/**
+ * Thrown when a call does not complete within its timeout. `cause` holds the underlying error, if
+ * it is known.
+ */
 export class TimeoutError extends Error {
   override readonly name = 'TimeoutError'
   readonly code = 'timeout'
-  /** Somebody else held the lock, or led, all the time. False: etcd did not answer. */
+  /**
+   * True if another client held the lock or the leadership for the whole wait; false if etcd did
+   * not respond.
+   */
   readonly isHeld: boolean
 
   constructor(message: string, { isHeld = false, ...options }: TimeoutErrorOptions = {}) {
@@ -31,7 +39,8 @@ interface TimeoutErrorOptions extends ErrorOptions {
 }
 
 /**
- * Whether it may pass by itself: etcd is away, or has no leader, or a lease has run out meanwhile.
+ * Returns whether a retry may succeed: etcd is unreachable, has no leader, or a lease has expired
+ * in the meantime.
  */
 export function isTransient(error: unknown): boolean {
   if (error instanceof TimeoutError) return true
@@ -40,9 +49,9 @@ export function isTransient(error: unknown): boolean {
   return error.status === Status.unavailable || error.code === 'leaseNotFound'
 }
 
-/** What was asked, for the message. */
+/** The details of a call that appear in its error message. */
 export interface CallContext {
-  /** `put "a"` */
+  /** Names the call, such as `put "a"`. */
   label: string
   endpoints: readonly string[]
   timeoutMs: number
@@ -67,10 +76,15 @@ const adviceByCode: Partial<Record<EtcdErrorCode, string>> = {
   userEmpty: 'this etcd requires a user: give the client `user` and `password`',
 }
 
-/** A call may be made within another: in transact(), or to get the lease of a lock. */
+/**
+ * Errors that have already been converted. Calls can be nested, as in `transact()` or when a lock
+ * is granted its lease.
+ */
 const convertedErrors = new WeakSet<object>()
 
-/** The error that a program gets for one of the layers below; others pass as they are. */
+/**
+ * Converts an error from the lower layers into a client error. Other errors are returned unchanged.
+ */
 export function toClientError(error: unknown, call: CallContext): unknown {
   if (error instanceof Error && convertedErrors.has(error)) return error
   const converted = convertError(error, call)
@@ -99,7 +113,9 @@ function convertError(error: unknown, call: CallContext): unknown {
   return new ConnectionError(message, { code: 'connectionLost', cause: inner })
 }
 
-/** A failed login, or a revision that is not there, is told by what was behind it. */
+/**
+ * Unwraps errors, such as a failed login or an unavailable revision, whose cause is more specific.
+ */
 function unwrapError(error: unknown): unknown {
   if (!(error instanceof ConnectionError || error instanceof SourceError)) return error
   const { cause } = error
@@ -118,14 +134,15 @@ function etcdErrorWithAdvice(
   return new EtcdError(code, { message, cause: cause.cause ?? cause })
 }
 
-/** Calls that change something begin with one of these words. */
+/** Matches the labels of calls that write. */
 const writeLabelPattern = /^(put|update|delete|transaction|proclaim)\b/
 
+/** Creates the error for a call that timed out. `cause` is the last failure, if there was one. */
 export function timeoutError(
   cause: unknown,
   { label, endpoints, timeoutMs }: CallContext,
 ): TimeoutError {
-  // Without another cause it was sent, and the answer did not come.
+  // Without a connection error, the request was sent and no response arrived.
   const isSent = !(cause instanceof Error) || cause instanceof RpcError
   const outcomeWarning = writeLabelPattern.test(label) ? `; ${unknownOutcomeAdvice}` : ''
   const reason = isSent
@@ -136,7 +153,10 @@ export function timeoutError(
   return new TimeoutError(message, { cause })
 }
 
-/** A server without TLS hangs up on whoever begins with it. */
+/**
+ * Describes a connection failure. A server without TLS closes the connection on a TLS handshake, so
+ * that case gets a hint.
+ */
 const describeConnectError = (cause: Error): string =>
   cause instanceof DialError && cause.usesTls && cause.fault === 'hungUp'
     ? `${cause.message} (does it use TLS? If not, it is an http:// endpoint)`

@@ -1,12 +1,12 @@
-// etcd.ts: the client for programs.
+// `Etcd` is the high-level client of the library.
 //
 //     await using etcd = new Etcd('http://127.0.0.1:2379')
 //     await etcd.put('app/name', 'shop')
 //     const name = await etcd.get('app/name')
 //
-// Nothing is dialled before the first call. Every call has a time limit and is sent again only
-// where nothing can happen twice. prefix() gives the same client below a prefix, on the same
-// connection.
+// It does not dial until the first call. Every call has a timeout, and by default is retried only
+// if it cannot be applied twice. `prefix()` returns a client that is scoped to a key prefix and
+// shares the connection.
 
 import { observeLeaders } from '../../connection/concurrency/election.js'
 import type { Connection, TlsSettings } from '../../connection/connection.js'
@@ -49,40 +49,47 @@ import {
   updateKey,
 } from './write.js'
 
-/** Where a client connects to, and as whom. */
+/** The endpoints, credentials and defaults of a client. */
 export interface EtcdOptions {
-  /** Of one cluster. Default: `http://127.0.0.1:2379`. */
+  /**
+   * The endpoints of one cluster, as an array or a comma-separated string. Default:
+   * `http://127.0.0.1:2379`.
+   */
   endpoints?: string | readonly string[]
-  /** When authentication is on. */
+  /** The user name, for clusters with authentication enabled. */
   user?: string
   password?: string
   /**
-   * Files, or their PEM text. With endpoints that begin with https the machine's authorities count.
+   * TLS settings. `ca`, `cert` and `key` are file paths or PEM text. Without `ca`, https endpoints
+   * are verified against the system's certificate authorities.
    */
   tls?: { ca?: string; cert?: string; key?: string; serverName?: string }
-  /** Of each call, unless it has its own. Default: 5 s. */
+  /** The timeout of each call that does not set its own. Default: 5 s. */
   timeout?: Duration
-  /** Called after every attempt of every call, for traces, metrics and logs. */
+  /** Called after every attempt of every call, for tracing, metrics and logging. */
   onCall?: (call: CallReport) => void
 }
 
-/** How to read JSON. */
+/** Options for `Etcd.getJson()`. */
 export interface GetJsonSettings<T> extends GetSettings {
-  /** Checks the value, and gives it its type. */
+  /** Validates the value and determines its type. */
   schema?: StandardSchema<T>
 }
 
 const defaultEndpoint = 'http://127.0.0.1:2379'
 const defaultTimeoutMs = 5000
 
-/** A client of one etcd cluster. One for the whole program is enough. */
+/** A client for one etcd cluster. A single instance is enough for a whole program. */
 export class Etcd {
   readonly #link: ClientLink
   readonly #prefix: Buffer
 
-  /** With another client: the same connection, below a prefix. */
+  /**
+   * Creates a client from endpoints or options. Given another client, it shares that client's
+   * connection and appends `prefix` to its prefix.
+   */
   constructor(target?: string | readonly string[] | EtcdOptions | Etcd, prefix: Data = '') {
-    // Not instanceof: see below().
+    // This avoids `instanceof Etcd`; see `createPrefixed` for the reason.
     if (typeof target === 'object' && #link in target) {
       this.#link = target.#link
       this.#prefix = Buffer.concat([target.#prefix, toBuffer(prefix)])
@@ -101,19 +108,22 @@ export class Etcd {
     this.#prefix = toBuffer(prefix)
   }
 
-  /** The value of a key as text; undefined: there is no such key. */
+  /** Returns the value of a key as a string, or undefined if the key does not exist. */
   async get(key: Data, settings: GetSettings = {}): Promise<string | undefined> {
     return (await this.#read(key, settings))?.value.toString()
   }
 
-  /** The value as it is stored, for what is not text. */
+  /** Returns the value of a key as raw bytes, or undefined if the key does not exist. */
   async getBytes(key: Data, settings: GetSettings = {}): Promise<Buffer | undefined> {
     return (await this.#read(key, settings))?.value
   }
 
   /**
-   * The value, parsed. A schema checks it: any Standard Schema, as of zod or valibot.
-   * @throws SyntaxError when it is not JSON, ValueError when it is not what the schema wants
+   * Returns the value of a key parsed as JSON, or undefined if the key does not exist. `schema` may
+   * be any Standard Schema, such as a zod or valibot schema.
+   *
+   * Without a schema, invalid JSON throws a SyntaxError. With one, invalid JSON or a failed
+   * validation throws a ValueError.
    */
   async getJson<T = unknown>(key: Data, settings: GetJsonSettings<T> = {}): Promise<T | undefined> {
     const stored = await this.#read(key, settings)
@@ -124,13 +134,16 @@ export class Etcd {
     return parseAndValidateJson(toBuffer(key).toString(), text, schema)
   }
 
-  /** A key with its value and revisions. */
+  /** Returns a key with its value and metadata, or undefined if the key does not exist. */
   async entry(key: Data, settings: GetSettings = {}): Promise<Entry | undefined> {
     const stored = await this.#read(key, settings)
     return stored && new Entry(toStoredKey(stored), this.#prefix.length)
   }
 
-  /** Keys and values with this prefix or in this range, for what fits into memory easily. */
+  /**
+   * Returns all keys and values with a prefix or in a range. Use `list()` for results that may not
+   * fit into memory.
+   */
   async getAll(keys: Keys = '', settings: ListSettings = {}): Promise<Map<string, string>> {
     const values = new Map<string, string>()
     for await (const { key, value } of listEntries(this.#scope, keys, {
@@ -143,14 +156,14 @@ export class Etcd {
   }
 
   /**
-   * Every key with this prefix or in this range, in order, as they were at one revision. Memory
-   * stays flat; \`limit\` and \`after\` give pages.
+   * Iterates in order over the keys with a prefix or in a range, all read at one revision. Memory
+   * use stays constant. Use `limit` and `after` for pagination.
    */
   list(keys: Keys = '', settings: ListSettings = {}): AsyncGenerator<Entry, void, undefined> {
     return listEntries(this.#scope, keys, { ...settings, hasTotalTimeout: false })
   }
 
-  /** How many keys have this prefix, or are in this range. */
+  /** Returns the number of keys with a prefix or in a range. */
   async count(keys: Keys = '', settings: GetSettings = {}): Promise<number> {
     const range = { ...toKeyRange(this.#prefix, keys), ...readRequestFields(settings) }
     const { count, header } = await this.#link.call(
@@ -162,19 +175,23 @@ export class Etcd {
     return Number(count)
   }
 
-  /** False: a condition did not hold, and nothing was written. */
+  /**
+   * Writes a key. Returns false if a condition (`ifAbsent`, `ifRevision` or `ifValue`) failed and
+   * nothing was written.
+   */
   async put(key: Data, value: Data, settings: PutSettings = {}): Promise<boolean> {
     return putKey(this.#writeContext('put', key), { key: this.#fullKey(key), value }, settings)
   }
 
-  /** The value as JSON; getJson() reads it. */
+  /** Writes a value as JSON, to be read with `getJson()`. Returns false if a condition failed. */
   putJson(key: Data, value: unknown, settings: PutSettings = {}): Promise<boolean> {
     return this.put(key, JSON.stringify(value), settings)
   }
 
   /**
-   * Writes what `change` makes of the value that is there, and returns it. When somebody else was
-   * faster, it is called again with the new value; `undefined`: leave the key as it is.
+   * Atomically replaces a value with the result of `change`, and returns the resulting value. If
+   * another client writes the key first, `change` is called again with the new value. If `change`
+   * returns undefined, the key is left unchanged.
    */
   async update(
     key: Data,
@@ -188,7 +205,7 @@ export class Etcd {
     )
   }
 
-  /** Whether the key was there. */
+  /** Deletes a key and returns whether it existed. */
   async delete(key: Data, settings: DeleteSettings = {}): Promise<boolean> {
     return (
       (await deleteKeys(this.#writeContext('delete', key), { key: this.#fullKey(key) }, settings)) >
@@ -196,14 +213,15 @@ export class Etcd {
     )
   }
 
-  /** How many keys were deleted. */
+  /** Deletes all keys with a prefix or in a range, and returns how many were deleted. */
   async deletePrefix(keys: Keys, settings: DeleteSettings = {}): Promise<number> {
     return deleteKeys(this.#writeContext('delete', keys), toKeyRange(this.#prefix, keys), settings)
   }
 
   /**
-   * Changes of all keys with this prefix, as they happen: none lost, none twice. Throws an
-   * EtcdError with the code `compacted` when history that is needed is gone.
+   * Watches the keys with a prefix or in a range, delivering every change exactly once. The
+   * iteration throws an EtcdError with the code `compacted` if revisions that it needs have been
+   * compacted.
    */
   watch(keys: Keys = '', settings: WatchSettings = {}): Changes {
     const range = toKeyRange(this.#prefix, keys)
@@ -211,7 +229,7 @@ export class Etcd {
     return watchChanges(this.#link, { label, range, prefixLength: this.#prefix.length }, settings)
   }
 
-  /** Changes of one key. */
+  /** Watches a single key. See `watch()`. */
   watchKey(key: Data, settings: WatchSettings = {}): Changes {
     const range = { key: this.#fullKey(key), range_end: Buffer.alloc(0) }
     const label = callLabel('watch', key)()
@@ -219,8 +237,9 @@ export class Etcd {
   }
 
   /**
-   * A live copy of all keys with this prefix, complete when it is here and read like a Map. It
-   * follows changes through any outage, and is never empty meanwhile.
+   * Returns a live in-memory copy of the keys with a prefix, which is read like a Map. It is fully
+   * loaded when the promise resolves. During an outage it keeps its contents, and it catches up
+   * afterwards.
    */
   cache<T = string>(keys: Keys = '', settings: CacheSettings<T> = {}): Promise<Cache<T>> {
     const range = toKeyRange(this.#prefix, keys)
@@ -229,28 +248,30 @@ export class Etcd {
   }
 
   /**
-   * A key that is there for as long as this program lives: written again when an outage was longer
-   * than its \`ttl\`.
+   * Writes a key that exists for as long as this program runs. If an outage outlasts its `ttl`, the
+   * key is written again.
    */
   async register(key: Data, value: Data, settings: RegisterSettings = {}): Promise<Registration> {
     const name = toBuffer(key).toString()
     return registerKey(this.#link, { key: this.#fullKey(key), name, value }, settings)
   }
 
-  /** The same client, whose keys all begin with this prefix. */
+  /** Returns a client that prepends `prefix` to all keys and shares this client's connection. */
   prefix(prefix: Data): Etcd {
     return createPrefixed(this, prefix)
   }
 
-  /** Several reads and writes that happen together or not at all. */
+  /**
+   * Starts building a transaction: conditions, reads and writes that `commit()` applies atomically.
+   */
   txn(): Transaction {
     return new Transaction(this.#link, this.#prefix)
   }
 
   /**
-   * Reads and writes several keys as a program does, and commits all at once. When another program
-   * was faster, \`work\` is called again: it should do nothing else. Returns what \`work\`
-   * returned.
+   * Runs `work`, which reads and writes several keys, commits its writes atomically, and returns
+   * its result. If another client changes a key that it has read, `work` is called again, so it
+   * should have no other side effects.
    */
   async transact<T>(
     work: (t: Transacting) => Promise<T> | T,
@@ -259,33 +280,37 @@ export class Etcd {
     return transact(this.#link, this.#prefix, work, settings)
   }
 
-  /** A lease that is kept alive until it is revoked or this program ends. */
+  /** Grants a lease and keeps it alive until it is revoked or this program exits. */
   lease(ttl: Duration, settings: CallSettings = {}): Promise<Lease> {
     return openLease(this.#link, ttl, settings)
   }
 
-  /** Waits until it holds the lock. */
+  /** Acquires a distributed lock, waiting until it is free. */
   lock(name: Data, settings: LockSettings = {}): Promise<Lock> {
     return acquireLock(this.#link, this.#fullKey(name), settings)
   }
 
-  /** The lock, or at once `undefined` when somebody else holds it. */
+  /** Acquires a distributed lock without waiting. Returns undefined if it is already held. */
   tryLock(name: Data, settings: TryLockSettings = {}): Promise<Lock | undefined> {
     return tryLock(this.#link, this.#fullKey(name), settings)
   }
 
-  /** Waits until it leads the election; `value` is what others see. */
+  /**
+   * Campaigns in an election and resolves when this client is the leader. `value` is what observers
+   * see.
+   */
   elect(name: Data, value: Data = '', settings: LockSettings = {}): Promise<Leadership> {
     return campaign(this.#link, { name: this.#fullKey(name), value }, settings)
   }
 
-  /** The value of the current leader, then that of each next one. */
+  /** Yields the value of an election's current leader, and then each new value or leader. */
   async *observe(
     name: Data,
     { signal }: { signal?: AbortSignal } = {},
   ): AsyncGenerator<string, void, undefined> {
     const label = callLabel('observe', name)
-    // Later it survives any outage; but an etcd that was never there is a mistake.
+    // Fail if etcd is unreachable at the start, which is probably a configuration error. Later
+    // outages are tolerated.
     await this.#link.call(label, { signal }, ({ kv }, options) =>
       kv.range({ key: this.#fullKey(name), count_only: true }, options),
     )
@@ -302,17 +327,23 @@ export class Etcd {
     }
   }
 
-  /** The services of etcd as typed messages: members, users, roles, maintenance, snapshots. */
+  /**
+   * Returns the underlying connection, with etcd's services as typed messages: members, users,
+   * roles, maintenance and snapshots.
+   */
   services(): Promise<Connection> {
     return this.#link.connection()
   }
 
-  /** Ends everything that is under way, also for clients made by prefix(). */
+  /**
+   * Closes the connection and cancels everything in progress, including on the clients returned by
+   * `prefix()`.
+   */
   close(): Promise<void> {
     return this.#link.close()
   }
 
-  /** The same, at the end of a block with `await using`. */
+  /** Calls `close()` at the end of an `await using` block. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close()
   }
@@ -345,15 +376,18 @@ export class Etcd {
   }
 }
 
-/** Outside of the class, which the build would rename if it named itself. */
+/** This is outside the class because the bundler renames a class that refers to itself. */
 const createPrefixed = (client: Etcd, prefix: Data): Etcd => new Etcd(client, prefix)
 
-/** Array.isArray does not narrow lists that are read only. */
+/** Array.isArray does not narrow readonly arrays. */
 const isList = (value: unknown): value is readonly string[] => Array.isArray(value)
 
 let hasWarned = false
 
-/** As `new Etcd(process.env.ETCD_URL)` without such a variable. */
+/**
+ * Warns once about undefined endpoints, as in `new Etcd(process.env.ETCD_URL)` when the variable is
+ * not set.
+ */
 function warnAboutDefaultEndpoint(): void {
   if (hasWarned) return
   hasWarned = true
@@ -388,7 +422,7 @@ function newLink(options: EtcdOptions): ClientLink {
   )
 }
 
-/** A mistake in the program is told at once, not when a call runs out of time. */
+/** Rejects invalid endpoints immediately, rather than when the first call times out. */
 function checkEndpoints(endpoints: readonly string[], tls: TlsSettings): void {
   if (endpoints.length === 0) throw new TypeError('a client needs at least one endpoint')
   const [problem] = parseEndpoints(endpoints, tls).problems

@@ -1,7 +1,10 @@
-// parsed.ts: values as programs want them: JSON that a schema has checked, or what a function makes
-// of the text. Any library with the interface Standard Schema will do: zod, valibot, arktype.
+// This module parses values as JSON and validates them. Any library that implements Standard Schema
+// can supply the schema, such as zod, valibot or arktype.
 
-/** What such a library gives; see standardschema.dev. */
+/**
+ * A schema from any library that implements Standard Schema, such as zod or valibot. See
+ * standardschema.dev.
+ */
 export interface StandardSchema<T = unknown> {
   readonly '~standard': {
     readonly version: 1
@@ -20,11 +23,11 @@ interface Issue {
   readonly path?: readonly (PropertyKey | { readonly key: PropertyKey })[] | undefined
 }
 
-/** A value is not what the schema wants. */
+/** Thrown when a value does not match its schema. */
 export class ValueError extends Error {
   override readonly name = 'ValueError'
   readonly code = 'invalidValue'
-  /** One text for each problem: `port: expected number`. */
+  /** One message per problem, such as `port: expected number`. */
   readonly problems: readonly string[]
 
   constructor(key: string, problems: readonly string[], options?: ErrorOptions) {
@@ -33,7 +36,7 @@ export class ValueError extends Error {
   }
 }
 
-/** @throws SyntaxError, which says of which key the value is */
+/** Parses a value as JSON. Throws a SyntaxError that names the key. */
 export function parseJson<T>(key: string | Uint8Array, text: string): T {
   try {
     return JSON.parse(text) as T
@@ -43,7 +46,10 @@ export function parseJson<T>(key: string | Uint8Array, text: string): T {
   }
 }
 
-/** The text as JSON, checked. @throws ValueError, also for what is no JSON */
+/**
+ * Parses a value as JSON and validates it. Throws a ValueError if it is not JSON or does not match
+ * the schema.
+ */
 export async function parseAndValidateJson<T>(
   key: string,
   text: string,

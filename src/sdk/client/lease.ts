@@ -1,30 +1,36 @@
-// lease.ts: a lease that is kept alive while the program runs. Keys that are attached to it go away
-// when the program ends, or when it loses the cluster for longer than the lease lives.
+// This module implements `Etcd.lease()`: a lease that is kept alive while the program runs. Its
+// keys are deleted when the program exits or cannot reach the cluster for longer than the TTL.
 import type { CallOptions } from '../../connection/calls.js'
 import { openSession, revokeLease, type Session } from '../../connection/concurrency/session.js'
 import type { Connection } from '../../connection/connection.js'
 import { type Duration, ttlSeconds } from './duration.js'
 import type { CallSettings, ClientLink } from './link.js'
 
-/** A lease that is kept alive. */
+/** A lease that is kept alive automatically. */
 export interface Lease {
-  /** In hexadecimal, as etcdctl takes it. */
+  /** The lease ID in hexadecimal, the form that etcdctl accepts. */
   readonly id: string
-  /** Aborted when the lease has ended; whoever relies on its keys must stop then. */
+  /** Aborted when the lease is lost. Any work that relies on its keys must then stop. */
   readonly lost: AbortSignal
-  /** Ends the lease and deletes its keys. */
+  /** Revokes the lease, which deletes its keys. */
   revoke(): Promise<void>
-  /** The same, at the end of a block with `await using`. */
+  /** Calls `revoke()` at the end of an `await using` block. */
   [Symbol.asyncDispose](): Promise<void>
 }
 
-/** A session on the connection of a client, and how to end it with its keys. */
+/**
+ * A session (a lease that is kept alive) on a client's connection. `end` revokes the lease and so
+ * deletes its keys.
+ */
 export interface HeldSession {
   readonly session: Session
   end(): Promise<void>
 }
 
-/** `isGivenBack`: it ends with the client, too, instead of some time later by itself. */
+/**
+ * Opens a session. With `revokeOnClose`, closing the client revokes the lease instead of leaving it
+ * to expire.
+ */
 export async function holdSession(
   link: ClientLink,
   { label, ttl, revokeOnClose }: { label: string; ttl: Duration; revokeOnClose: boolean },
@@ -45,7 +51,7 @@ export async function holdSession(
   const end = async (): Promise<void> => {
     link.releases.delete(release)
     await session.close()
-    // Closing the client, or the loss of the lease, leaves nothing to give back.
+    // There is nothing to revoke once the client is closed or the lease is lost.
     if (session.lost.aborted || link.closeSignal.aborted) return
     await link.call('end of a lease', {}, revoke)
   }
@@ -76,10 +82,13 @@ export async function openLease(
   }
 }
 
-/** Decimal with a sign becomes hexadecimal without. */
+/** Converts a signed decimal lease ID to unsigned hexadecimal. */
 const leaseIdToHex = (id: string): string => BigInt.asUintN(64, BigInt(id)).toString(16)
 
-/** The other way round. @throws TypeError */
+/**
+ * Converts a hexadecimal lease ID to the signed decimal form of the API. Throws a TypeError if it
+ * is invalid.
+ */
 export function leaseIdToDecimal(lease: Lease | string): string {
   const id = typeof lease === 'string' ? lease : lease.id
   if (/^[0-9a-f]{1,16}$/i.test(id)) return String(BigInt.asIntN(64, BigInt(`0x${id}`)))

@@ -1,5 +1,6 @@
-// link.ts: what all parts of a client share: one connection, made at the first call and anew after
-// a failed login, and the time limit of every call.
+// `ClientLink` is the state that all parts of an `Etcd` client share: one connection, which is
+// created on the first call and again after a failed login, the default timeout, and the resources
+// to release on close.
 import { setMaxListeners } from 'node:events'
 import type { CallOptions } from '../../connection/calls.js'
 import type { Connection } from '../../connection/connection.js'
@@ -13,41 +14,44 @@ import { type Duration, durationMs } from './duration.js'
 import { type Data, Entry, toBuffer, toStoredKey } from './entry.js'
 import { type TimeoutError, timeoutError, toClientError } from './errors.js'
 
-/** What every call takes. */
+/** Options that every call accepts. */
 export interface CallSettings {
-  /** How long it may take, retries included. Default: that of the client. */
+  /** How long the call may take, including retries. Default: the client's timeout. */
   timeout?: Duration | undefined
-  /** Ends the call; it then throws the reason of the signal. */
+  /** Cancels the call when aborted. The call then throws the signal's reason. */
   signal?: AbortSignal | undefined
-  /** Called with what the answer says beside its result. */
+  /** Called with the metadata of the response, such as its revision. */
   onAnswer?: ((metadata: Answer) => void) | undefined
 }
 
-/** What etcd says with every answer. */
+/** The metadata of a response, as passed to `onAnswer`. */
 export interface Answer {
-  /** Of the whole store, as an ETag. */
+  /** The revision of the whole store, which can be used like an ETag. */
   readonly revision: number
-  /** What was there before a write with `previous`. */
+  /** The entries that a write replaced or deleted, if its `previous` option was set. */
   readonly previous: readonly Entry[]
 }
 
-/** Gives back what others wait for. */
+/** Releases a resource, such as a lock, that other clients may be waiting for. */
 export type Release = (connection: Connection, options: CallOptions) => Promise<unknown>
 
 const noPreviousEntries = { stored: [], prefixLength: 0 }
 
-/** How long close() may take to give things back. When it cannot, they are free with their ttl. */
+/**
+ * How long `close()` may spend releasing resources. Any that remain are freed when their TTL
+ * expires.
+ */
 const releaseTimeoutMs = 1000
 
 export class ClientLink {
-  /** Done by close(). */
+  /** The functions that `close()` calls to release resources. */
   readonly releases = new Set<Release>()
   /**
-   * Keys of the locks that are held, as they are stored. A lock says which key is its own, and that
-   * is the same key for a client below a prefix.
+   * The full keys of the locks that are held. `Lock.key` is already a full key, so a prefixed
+   * client must not prefix it again.
    */
   readonly lockKeys = new Set<string>()
-  /** The newest that an answer has told. */
+  /** The highest revision seen in any response. */
   revision = 0
   readonly #options: ClientOptions
   readonly #timeoutMs: number
@@ -60,23 +64,26 @@ export class ClientLink {
     this.#timeoutMs = timeoutMs
   }
 
-  /** Milliseconds that a call may take. */
+  /** Returns `timeout` in milliseconds, or the client's default if it is undefined. */
   resolveTimeoutMs(timeout: Duration | undefined): number {
     return timeout === undefined ? this.#timeoutMs : durationMs(timeout)
   }
 
-  /** The stored key for one that a client below a prefix names. */
+  /**
+   * Returns the key as stored in etcd: `key` with the client's prefix, unless it is the key of a
+   * held lock.
+   */
   fullKey(prefix: Buffer, key: Data): Buffer {
     if (typeof key === 'string' && this.lockKeys.has(key)) return toBuffer(key)
     return Buffer.concat([prefix, toBuffer(key)])
   }
 
-  /** Aborted by close(). */
+  /** Aborted by `close()`. */
   get closeSignal(): AbortSignal {
     return this.#closeController.signal
   }
 
-  /** Notes what an answer says, and passes it on to whoever asked for it. */
+  /** Records the revision of a response and calls the caller's `onAnswer`, if there is one. */
   recordHeader(
     header: Pick<ResponseHeader, 'revision'> | undefined,
     { onAnswer }: CallSettings,
@@ -90,12 +97,14 @@ export class ClientLink {
     onAnswer?.({ revision, previous: stored.map((kv) => new Entry(toStoredKey(kv), prefixLength)) })
   }
 
-  /** @throws ConnectionError `closed` */
+  /** Throws a ConnectionError with the code `closed` if the client has been closed. */
   checkOpen(): void {
     if (this.#closeController.signal.aborted) throw closedError()
   }
 
-  /** The first one has to wait for the login, but not for longer than its call may take. */
+  /**
+   * Returns the connection. The first calls wait for the login, but no longer than their timeout.
+   */
   async connection({ timeout, signal }: CallSettings = {}): Promise<Connection> {
     if (this.#connection !== undefined) return this.#connection
     const done = new AbortController()
@@ -116,7 +125,8 @@ export class ClientLink {
 
   async #connect(): Promise<Connection> {
     this.checkOpen()
-    // Without a signal: each call would listen to it. close() ends them all with the connection.
+    // No signal is passed, since every call would add a listener to it. `close()` cancels all calls
+    // by closing the connection.
     this.#connecting ??= connect(this.#options)
     const connecting = this.#connecting
     try {
@@ -124,13 +134,16 @@ export class ClientLink {
       if (!this.#closeController.signal.aborted) this.#connection = connection
       return connection
     } catch (error) {
-      // The server may take the user the next time.
+      // Do not cache a failed login, because the next attempt may succeed.
       if (this.#connecting === connecting) this.#connecting = undefined
       throw error
     }
   }
 
-  /** Makes a call within its time limit. `what` names it in errors: `put "a"`. */
+  /**
+   * Runs a call within its timeout and converts its errors. `label` names the call in error
+   * messages, such as `put "a"`.
+   */
   async call<T>(
     label: string | (() => string),
     { timeout, signal }: CallSettings,
@@ -149,7 +162,7 @@ export class ClientLink {
     }
   }
 
-  /** The error that a program should see. */
+  /** Converts an error into the one that the library's user should see. */
   convertError(
     error: unknown,
     call: {
@@ -164,13 +177,13 @@ export class ClientLink {
     const label = typeof call.label === 'string' ? call.label : call.label()
     const timeoutMs = call.timeoutMs ?? this.#timeoutMs
     const converted = toClientError(error, { label, endpoints, timeoutMs })
-    // The trace begins with the call, and leads to the line of the program that made it.
+    // Capture the stack here, so that it leads from the call to the user's line that made it.
     if (converted instanceof Error && converted !== error)
       Error.captureStackTrace(converted, this.convertError)
     return converted
   }
 
-  /** For a stream that did not begin in time. */
+  /** Creates the error for a stream or wait that did not succeed in time. */
   createTimeoutError(
     label: string,
     timeoutMs: number,
@@ -193,14 +206,20 @@ export class ClientLink {
   }
 }
 
-/** As many calls as one likes may listen to one signal, without a warning of Node. */
+/**
+ * Throws if the signal is aborted, and lifts its listener limit so that many concurrent calls cause
+ * no Node.js warning.
+ */
 function prepareSignal(signal: AbortSignal): void {
   signal.throwIfAborted()
-  // Signals of another kind, as of a simulated browser, give no warning.
+  // Other signal implementations, such as those of a simulated browser, do not warn.
   if (signal instanceof EventTarget) setMaxListeners(0, signal)
 }
 
-/** One time limit for all that a call sends: whoever passes it on passes on what is left. */
+/**
+ * Returns options with one deadline for all RPCs of a call: `deadlineMs` is always the time that
+ * remains.
+ */
 function withSharedDeadline(timeoutMs: number, signal: AbortSignal | undefined): CallOptions {
   const deadline = systemClock.now() + timeoutMs
   return {

@@ -1,4 +1,5 @@
-// reading.ts: many keys at once: a prefix or a range, all of it as a stream, or a page of it.
+// This module implements the client's reads of many keys: a prefix or a range, either streamed
+// completely or as one page.
 
 import { type KeyRange, prefixRange } from '../../connection/key-range.js'
 import { createClusterSource } from '../../data/keyspace/cluster-source.js'
@@ -7,36 +8,42 @@ import type { DeepPartial, RangeRequest } from '../../protocol/etcd/gen/rpc.js'
 import { type Data, Entry, type StoredKey, toBuffer, toStoredKey } from './entry.js'
 import type { CallSettings, ClientLink } from './link.js'
 
-/** All keys with a prefix, or those from one key up to another, which is not among them. */
+/**
+ * Selects keys by a prefix, or by a range from `from` (inclusive) to `to` (exclusive; by default
+ * there is no upper bound).
+ */
 export type Keys = Data | { readonly from: Data; readonly to?: Data }
 
-/** How to read. */
+/** Options for reads. */
 export interface GetSettings extends CallSettings {
-  /** Read at this revision, which may be past. */
+  /** Reads at this past revision instead of the current one. */
   revision?: number
   /**
-   * Any member answers from what it has, which may be a little old: faster, and without a leader.
+   * Lets any member respond from its local state. This is faster and works without a leader, but
+   * the result may be stale.
    */
   serializable?: boolean
 }
 
-/** Which keys to read, and in which order. */
+/** Options that select and order the keys of a listing. */
 export interface ListSettings extends GetSettings {
-  /** At most so many. */
+  /** The maximum number of keys to return. */
   limit?: number
-  /** Begin behind this key: the last one of the page before. */
+  /**
+   * Starts after this key, typically the last key of the previous page. It requires sorting by key.
+   */
   after?: Data
-  /** Default: by key. */
+  /** The field to sort by. Default: 'key'. */
   sortBy?: 'key' | 'value' | 'version' | 'createRevision' | 'modRevision'
-  /** The last ones first. */
+  /** Sorts in descending order. */
   descending?: boolean
-  /** Leave out the values, which are then empty. */
+  /** Omits the values, which are then empty. */
   keysOnly?: boolean
 }
 
 const sortTargets = { key: 0, version: 1, createRevision: 2, modRevision: 3, value: 4 } as const
 
-/** What of the client a list needs. */
+/** A client's shared state and its key prefix. */
 export interface ClientScope {
   readonly link: ClientLink
   readonly prefix: Buffer
@@ -45,6 +52,7 @@ export interface ClientScope {
 const isKeyInterval = (keys: Keys): keys is Exclude<Keys, Data> =>
   typeof keys === 'object' && keys !== null && 'from' in keys && !(keys instanceof Uint8Array)
 
+/** Returns the etcd key range for `keys` under a client's prefix. */
 export function toKeyRange(prefix: Buffer, keys: Keys): KeyRange {
   const withPrefix = (key: Data): Buffer => Buffer.concat([prefix, toBuffer(key)])
   if (!isKeyInterval(keys)) return prefixRange(withPrefix(keys))
@@ -52,14 +60,20 @@ export function toKeyRange(prefix: Buffer, keys: Keys): KeyRange {
   return { key: withPrefix(keys.from), range_end: end }
 }
 
-/** What errors call a call. Most have none, so it is put together when it is asked for. */
+/**
+ * Returns a function that builds the label of a call for error messages. It is lazy because most
+ * calls do not fail.
+ */
 export const callLabel = (operation: string, keys: Keys) => (): string => {
   const quote = (key: Data) => JSON.stringify(toBuffer(key).toString())
   if (!isKeyInterval(keys)) return `${operation} ${quote(keys)}`
   return `${operation} from ${quote(keys.from)}${keys.to === undefined ? '' : ` to ${quote(keys.to)}`}`
 }
 
-/** `isWhole`: the time limit is for all of it, not for each answer. */
+/**
+ * Yields the selected entries. With `hasTotalTimeout`, the timeout applies to the whole listing
+ * rather than to each response.
+ */
 export async function* listEntries(
   { link, prefix }: ClientScope,
   keys: Keys,
@@ -114,13 +128,17 @@ function pageRequest(range: KeyRange, settings: ListSettings): DeepPartial<Range
     revision: String(revision ?? 0),
     keys_only: keysOnly === true,
     serializable: serializable === true,
-    // By key they come anyway, and without being held all at once.
+    // Ascending key order is the default; leaving it unspecified saves the server from loading all
+    // keys to sort them.
     sort_target: sortTargets[sortBy],
     sort_order: descending ? 2 : sortBy === 'key' ? 0 : 1,
   }
 }
 
-/** The rest of a range; undefined: there is none. */
+/**
+ * Returns the part of a range that follows `after` in the listing's order, or undefined if nothing
+ * remains.
+ */
 function rangeAfter(
   range: KeyRange,
   after: Buffer | undefined,

@@ -1,6 +1,7 @@
-// lock.ts: locks and elections for programs. Both exclude etcdctl and Go programs that use the same
-// name. What is held hangs on a lease: when this program dies, the next one gets it. Who waits goes
-// on to wait while etcd is away, with another lease if the first one has run out.
+// This module implements the client's distributed locks and elections. They interoperate with
+// etcdctl and Go programs that use the same name. Ownership is tied to a lease, so it passes to the
+// next waiter if this program dies. A waiter keeps waiting through an etcd outage, with a new lease
+// if the first one has expired.
 
 import { compareAndSwap } from '../../connection/compare-and-swap.js'
 import {
@@ -20,53 +21,59 @@ import { isTransient, TimeoutError } from './errors.js'
 import { type HeldSession, holdSession } from './lease.js'
 import type { CallSettings, ClientLink } from './link.js'
 
-/** How to wait for a lock or for leadership. */
+/** Options for `Etcd.lock()` and `Etcd.elect()`. */
 export interface LockSettings {
-  /** How long others wait when this program dies. Default: 60 s. */
+  /** The TTL of the lease, which is how long others wait if this program dies. Default: 60 s. */
   ttl?: Duration
-  /** How long to wait for it. Default: for ever. */
+  /** How long to wait for the lock or the leadership. Default: no limit. */
   timeout?: Duration
-  /** Ends the wait. */
+  /** Cancels the wait when aborted. */
   signal?: AbortSignal
 }
 
-/** How to try to get a lock. */
+/** Options for `Etcd.tryLock()`. */
 export interface TryLockSettings extends CallSettings {
-  /** How long others wait when this program dies. Default: 60 s. */
+  /** The TTL of the lease, which is how long others wait if this program dies. Default: 60 s. */
   ttl?: Duration
 }
 
-/** A lock that is held. */
+/** A distributed lock that this client holds. */
 export interface Lock {
-  /** Larger than that of every holder before: for storage that refuses who comes with less. */
+  /**
+   * A fencing token: it is greater than that of every previous holder, so external storage can
+   * reject stale holders.
+   */
   readonly revision: number
-  /** The key that stands for the lock: transactions can check that it exists. */
+  /** The key that represents the lock. A transaction can check that it still exists. */
   readonly key: string
-  /** Aborted when the lock is lost. Whoever works under it must stop then. */
+  /** Aborted when the lock is lost. Any work that the lock protects must then stop. */
   readonly lost: AbortSignal
-  /** Lets the next one have it. */
+  /** Releases the lock to the next waiter. */
   release(): Promise<void>
-  /** The same, at the end of a block with `await using`. */
+  /** Calls `release()` at the end of an `await using` block. */
   [Symbol.asyncDispose](): Promise<void>
 }
 
-/** Held by the leader of an election. */
+/** The leadership of an election. Call `release()` to resign. */
 export interface Leadership extends Lock {
-  /** Tells those who observe the election something else. */
+  /** Publishes a new value to the election's observers without giving up the leadership. */
   proclaim(value: Data): Promise<void>
 }
 
 const defaultTtl = '60s'
 
-/** Between attempts while etcd is away. */
+/** The delay between attempts while etcd is unreachable. */
 const retryDelayMs = 500
 
-/** At the end of a wait: whether etcd was away, or somebody else held the lock. */
+/**
+ * The timeout of the read that determines, after a wait has timed out, whether etcd was unreachable
+ * or the lock was held.
+ */
 const probeTimeoutMs = 250
 
-/** What somebody stands for: a lock, or the leadership of an election. */
+/** A request for a lock or for the leadership of an election. */
 interface Claim {
-  /** `lock "nightly"`, for errors. */
+  /** Names the request in error messages, such as `lock "nightly"`. */
   label: string
   name: Buffer
   value: Buffer
@@ -90,7 +97,7 @@ export async function acquireLock(
   return createLock(link, await acquire(link, lockClaim(name), settings))
 }
 
-/** undefined: somebody else holds it. */
+/** Acquires the lock without waiting, or returns undefined if it is already held. */
 export async function tryLock(
   link: ClientLink,
   name: Buffer,
@@ -132,7 +139,7 @@ export async function campaign(
     async proclaim(next) {
       const { key, revision } = acquired.entry
       const newValue = { value: toBuffer(next), lease: acquired.session.leaseId }
-      // Only while the key is there: otherwise somebody else leads already.
+      // Write only while our key exists; otherwise another client is already the leader.
       const computeValue = (stored: KeyValue | undefined) =>
         stored?.create_revision === String(revision) ? newValue : undefined
       const write = { key, computeValue, isRepeatable: true }
@@ -144,7 +151,10 @@ export async function campaign(
   }
 }
 
-/** Waits for the turn; when the wait ends otherwise, the place is given up. */
+/**
+ * Waits until the claim is first in the queue. If the wait fails or is canceled, the claim leaves
+ * the queue.
+ */
 async function acquire(
   link: ClientLink,
   claim: Claim,
@@ -157,7 +167,7 @@ async function acquire(
   const stopSignal = AbortSignal.any(
     [link.closeSignal, signal, timeoutSignal].filter((candidate) => candidate !== undefined),
   )
-  // There is no use in a lease that comes after the wait is over.
+  // A lease that is granted after the wait has ended would be useless.
   const grantSettings = {
     signal: stopSignal,
     timeout: Math.min(link.resolveTimeoutMs(undefined), timeoutMs ?? Infinity),
@@ -177,18 +187,22 @@ async function acquire(
       link.checkOpen()
       if (timeoutSignal?.aborted) throw await waitTimeoutError(link, claim, timeoutMs ?? 0)
       const converted = link.convertError(error, { label })
-      // An etcd that was never there is a mistake, and told after the time of a call.
+      // If etcd was never reachable, that is probably a configuration error, so report it after one
+      // call timeout.
       if (!isWaiting || !isTransient(converted)) throw converted
     }
     await pause({ clock: systemClock }, retryDelayMs, { signal: stopSignal }).catch(() => {})
   }
 }
 
-/** Not awaited: when etcd is away it would hold up the news. */
+/** Revokes the lease without waiting, because an unreachable etcd would delay the result. */
 const releaseInBackground = (heldSession: HeldSession | undefined): void =>
   void heldSession?.end().catch(() => {})
 
-/** Resolves when it is the first one; undefined: the lease or the key was lost before. */
+/**
+ * Resolves when the claim is first in the queue, or with undefined if its lease or key was lost
+ * before that.
+ */
 async function waitForTurn(
   link: ClientLink,
   { claim, held: { session } }: { claim: Claim; held: HeldSession },

@@ -1,25 +1,35 @@
-// packed-map.ts: a map in the order of its keys that takes little more memory than its data. As
-// objects, each key would take a hundred bytes of its own. Here they stand in pages of a few dozen.
+// `PackedMap` is a sorted map that uses little more memory than its data. Separate objects would
+// cost about 100 bytes per key, so the entries are packed into pages of a few dozen. Internally a
+// key is a byte string: a string with one character per UTF-8 byte, which sorts in etcd's order.
 import { commonPrefix, type PackedValue, Page, type PageCursor, toByteKey } from './packed-page.js'
 
-/** Limits of a page: it is read from its start to find a key, and moved behind a key that grows. */
+/**
+ * Pages are kept small because a lookup scans a page from its start, and a growing entry moves the
+ * bytes after it.
+ */
 const maxPageEntries = 64
 const maxPageBytes = 32_768
 
-/** At most a megabyte or two is kept twice. */
+/** These limits keep the duplicates in the cache of recent reads to a megabyte or two. */
 const maxRecentEntries = 1000
 const maxRecentValueLength = 1000
 
 export class PackedMap<T> {
-  /** In order. There is always one. */
+  /** The pages in key order. There is always at least one. */
   readonly #pages = [new Page<T>()]
-  /** For each page a name not above its first key, and above all keys of the page before. */
+  /**
+   * For each page, a byte string that is at most its first key and greater than all keys of the
+   * previous page.
+   */
   readonly #lowerBounds = ['']
-  /** What was read lately, as it was given out: programs ask for the same few keys all the time. */
+  /**
+   * Recently read values in decoded form, because programs tend to read the same few keys
+   * repeatedly.
+   */
   readonly #recent = new Map<string, T>()
   #missCount = 0
   #size = 0
-  /** No key was ever above it: one that is goes to the end. */
+  /** The greatest key ever stored. A greater key can be appended without a search. */
   #greatestKey = ''
   #changeCount = 0
 
@@ -34,7 +44,7 @@ export class PackedMap<T> {
     if (value === undefined || (typeof value === 'string' && value.length > maxRecentValueLength)) {
       return value
     }
-    // Not each: a program that reads all keys once would fill it in vain.
+    // Cache only every 16th miss, so that reading all keys once does not fill the cache needlessly.
     if (++this.#missCount % 16 === 0) {
       if (this.#recent.size === maxRecentEntries) this.#recent.clear()
       this.#recent.set(key, value)
@@ -42,7 +52,7 @@ export class PackedMap<T> {
     return value
   }
 
-  /** 0: there is no such key. */
+  /** Returns the modification revision of a key, or 0 if it does not exist. */
   revisionOf(key: string): number {
     return this.#find(key)?.revision ?? 0
   }
@@ -63,7 +73,7 @@ export class PackedMap<T> {
     this.#size += page.count - count
     if (isLast) this.#greatestKey = byteKey
     if (page.count === 1 || (page.count <= maxPageEntries && page.usedBytes <= maxPageBytes)) return
-    // Keys that come in order leave full pages behind.
+    // Split off only the new key when appending, so that keys inserted in order leave full pages.
     const middle = isLast ? count : page.count >>> 1
     this.#pages.splice(index, 1, page.slice(0, middle), page.slice(middle, page.count))
     this.#lowerBounds.splice(index + 1, 0, page.at(middle).byteKey)
@@ -79,11 +89,12 @@ export class PackedMap<T> {
     this.#invalidate(key)
     this.#size--
     this.#mergeWithNext(index)
-    // Pages that are emptied from the first key on have only a full one behind them.
+    // Also try the previous page, because when keys are deleted in order the next page is still
+    // full.
     this.#mergeWithNext(index - 1)
   }
 
-  /** Makes one page of two that have little in them. */
+  /** Merges a page with the next one if both are nearly empty. */
   #mergeWithNext(index: number): void {
     const [page, next] = [this.#pages[index], this.#pages[index + 1]]
     if (page === undefined || next === undefined) return
@@ -97,7 +108,7 @@ export class PackedMap<T> {
     this.#lowerBounds.splice(index + 1, 1)
   }
 
-  /** Of how many keys the last change came after this revision. */
+  /** Returns the number of keys that were last modified after `revision`. */
   countNewerThan(revision: number): number {
     let count = 0
     for (const page of this.#pages) {
@@ -109,8 +120,8 @@ export class PackedMap<T> {
   }
 
   /**
-   * Each key with its place, which is good until the next change. Goes on through changes, as that
-   * of a Map does.
+   * Yields each key with a cursor that is valid until the next modification. As with a Map, the map
+   * may be modified during iteration.
    */
   *[Symbol.iterator](): IterableIterator<[key: string, place: PageCursor<T>]> {
     let cursor = this.#page(0).seek('')
@@ -142,7 +153,7 @@ export class PackedMap<T> {
     return this.#page(this.#pageIndexOf(byteKey)).find(byteKey)
   }
 
-  /** Of the page to which a key belongs. */
+  /** Returns the index of the page to which a key belongs. */
   #pageIndexOf(byteKey: string): number {
     const lowerBounds = this.#lowerBounds
     let [from, to] = [0, lowerBounds.length - 1]

@@ -1,37 +1,39 @@
-// packed-page.ts: some dozen keys of a packed map. First come the keys, which a search reads,
-// without what they all begin with; then what belongs to them, in the same order.
+// `Page` stores a few dozen entries of a `PackedMap` in one buffer. The heads come first, because
+// lookups scan them; each holds two lengths and a key without the page's common prefix. The bodies
+// follow in the same order.
 //
-//     db/   4 5 host  4 5 port  …   ·7 main  ·9 5432  …   room to grow
-//           | |                     |  the text
+//     db/   4 5 host  4 5 port  …   ·7 main  ·9 5432  …   free space
+//           | |                     |  text of the value
 //           | |                     revision
-//           | bytes of revision and text
-//           bytes of the key
+//           | size of the body (revision and text)
+//           size of the key
 //
-// Values that are no texts are kept as they are, in an array of the page. Here a key is a name: a
-// string with one character for each byte of its UTF-8. These sort as in etcd, and engines compare
-// them quickly.
+// Values that are not text are kept in a separate array. Keys are handled as byte strings, with one
+// character per UTF-8 byte, which sort in etcd's order and are fast to compare.
 import { readVarint, varintEnd, varintSize, writeVarint } from '../../protocol/etcd/varint.js'
 
 const noBytes = Buffer.alloc(0)
 
-/** A text by its bytes, or anything else. A map has values of one kind. */
+/**
+ * A value to store: UTF-8 text, or any other value. All values of one map must be of the same kind.
+ */
 export type PackedValue<T> = { readonly text: Uint8Array } | { readonly value: T }
 
-/** Beside an eighth of its size, what a page has as room to grow. */
+/** The free space that a page allocates when it grows, in addition to an eighth of its size. */
 const spareBytes = 128
 
-/** Some keys that follow each other. */
+/** A sequence of consecutive entries, sorted by key. */
 export class Page<T> {
-  /** All its names begin with this. */
+  /** The prefix that all keys of the page share. */
   readonly prefix: string
   bytes: Buffer
-  /** Bytes of the keys with their two numbers. */
+  /** The total size of the heads, which is also the offset of the first body. */
   headBytes: number
   usedBytes: number
   count: number
   readonly values: T[]
 
-  /** Has no room to grow: most pages never need it. */
+  /** Allocates no free space, because most pages never grow. */
   constructor(prefix = '', heads: Buffer[] = [], bodies: Buffer[] = [], values: T[] = []) {
     const size = (parts: Buffer[]) => parts.reduce((sum, { length }) => sum + length, 0)
     this.prefix = prefix
@@ -52,7 +54,7 @@ export class Page<T> {
     return undefined
   }
 
-  /** The first key that is not below a name, or the end. */
+  /** Returns a cursor at the first key that is not less than `byteKey`, or at the end. */
   seek(byteKey: string): PageCursor<T> {
     if (!byteKey.startsWith(this.prefix))
       return byteKey < this.prefix ? new PageCursor(this) : this.end()
@@ -71,7 +73,7 @@ export class Page<T> {
     return new PageCursor(this, this.count, this.headBytes, this.usedBytes)
   }
 
-  /** The keys from one index up to another as a page of their own. */
+  /** Copies the entries with indexes in [`from`, `to`) into a new page. */
   slice(from: number, to: number, prefix = this.#prefixOf(from, to)): Page<T> {
     const cursor = this.at(from)
     const { bodyFrom } = cursor
@@ -87,7 +89,7 @@ export class Page<T> {
     return from === to ? '' : commonPrefix(this.at(from).byteKey, this.at(to - 1).byteKey)
   }
 
-  /** Makes room for `size` bytes instead of those from `from` to `to`. */
+  /** Resizes the byte range [`from`, `to`) to `size` bytes, moving the bytes after it. */
   resizeRange(from: number, to: number, size: number): void {
     const oldBytes = this.bytes
     const end = this.usedBytes
@@ -101,7 +103,7 @@ export class Page<T> {
   }
 }
 
-/** A key of a page with what belongs to it; or the end of the page. */
+/** Points to one entry of a page, or to the end of the page. */
 export class PageCursor<T> {
   readonly #page: Page<T>
   index: number
@@ -143,7 +145,7 @@ export class PageCursor<T> {
 
   get value(): T {
     const { bytes, values } = this.#page
-    // A map of texts has no others, and T says so.
+    // A page without a `values` array stores text, so T is string.
     if (values.length === 0) return bytes.toString('utf8', this.#textFrom, this.#bodyTo) as T
     return values[this.index] as T
   }
@@ -161,12 +163,12 @@ export class PageCursor<T> {
     this.#readHead()
   }
 
-  /** Names begin as all of the page do. */
+  /** Returns whether the cursor is at `byteKey`, which must start with the page's prefix. */
   isAt(byteKey: string): boolean {
     const { bytes, prefix } = this.#page
     const from = this.#keyFrom - prefix.length
     if (this.#headTo - from !== byteKey.length) return false
-    // From the end: that is where neighbours differ.
+    // Compare from the end, where neighboring keys differ.
     for (let offset = byteKey.length - 1; offset >= prefix.length; offset--) {
       if (bytes[from + offset] !== byteKey.charCodeAt(offset)) return false
     }
@@ -184,7 +186,7 @@ export class PageCursor<T> {
     return false
   }
 
-  /** Changes this key, or puts another one before it. */
+  /** Overwrites the entry if it has this key; otherwise inserts a new entry before it. */
   write(byteKey: string, revision: number, value: PackedValue<T>): void {
     const page = this.#page
     const text = 'text' in value ? value.text : noBytes
@@ -210,7 +212,7 @@ export class PageCursor<T> {
 
   #resize(headBytes: number, bodyBytes: number): void {
     const page = this.#page
-    // First what lies behind.
+    // Resize the body first, because resizing the head moves it.
     page.resizeRange(this.bodyFrom, this.#bodyTo, bodyBytes)
     page.resizeRange(this.#headFrom, this.#headTo, headBytes)
     const growthBytes = headBytes - (this.#headTo - this.#headFrom)
@@ -231,7 +233,7 @@ export class PageCursor<T> {
     this.#bodyTo = this.bodyFrom + bodyBytes
   }
 
-  /** The next number: nearly always one byte. */
+  /** Reads the next varint of the head, which is nearly always one byte. */
   #readSize(): number {
     const { bytes, usedBytes } = this.#page
     const from = this.#keyFrom++
@@ -242,7 +244,7 @@ export class PageCursor<T> {
   }
 }
 
-/** A key as a page has it, with its two numbers. */
+/** Encodes a head: the size of the key, the size of the body, and the key. */
 function encodeHead(keySuffix: string, bodyBytes: number): Buffer {
   const head = Buffer.allocUnsafe(
     varintSize(keySuffix.length) + varintSize(bodyBytes) + keySuffix.length,
@@ -252,7 +254,7 @@ function encodeHead(keySuffix: string, bodyBytes: number): Buffer {
   return head
 }
 
-/** What both begin with. */
+/** Returns the longest common prefix of two strings. */
 export function commonPrefix(a: string, b: string): string {
   let length = 0
   while (length < a.length && a.charCodeAt(length) === b.charCodeAt(length)) length++
@@ -261,6 +263,6 @@ export function commonPrefix(a: string, b: string): string {
 
 const isAscii = (text: string): boolean => !/[\u0080-\uffff]/.test(text)
 
-/** One character for each byte of the UTF-8. */
+/** Converts a key to a string with one character per UTF-8 byte. */
 export const toByteKey = (key: string): string =>
   isAscii(key) ? key : Buffer.from(key).toString('latin1')

@@ -1,27 +1,31 @@
-// registration.ts: a key that is there for as long as the program lives, for programs.
+// This module implements `Etcd.register()`: a key that exists for as long as the program runs, as
+// used for service discovery.
 import { register } from '../../connection/concurrency/registration.js'
 import { type Duration, ttlSeconds } from './duration.js'
 import { type Data, toBuffer } from './entry.js'
 import type { CallSettings, ClientLink, Release } from './link.js'
 
-/** How to register. */
+/** Options for `Etcd.register()`. */
 export interface RegisterSettings extends CallSettings {
-  /** How long the key stays when this program dies. Default: 30 s. */
+  /** How long the key remains if this program dies. Default: 30 s. */
   ttl?: Duration
-  /** Called when the key is gone, as after a long outage, and when it is there again. */
+  /**
+   * Called with false when the key is lost, for example after a long outage, and with true when it
+   * has been restored.
+   */
   onChange?: (isThere: boolean) => void
 }
 
-/** A key that is kept there. */
+/** A key that is kept in etcd for as long as this program runs. */
 export interface Registration {
   readonly key: string
-  /** False while it is not known to be there, or while it is somebody else's. */
+  /** False while the key is not known to exist, or while another client has overwritten it. */
   readonly isThere: boolean
-  /** Writes another value. */
+  /** Updates the value of the key. */
   set(value: Data): Promise<void>
-  /** Deletes the key. */
+  /** Deletes the key and ends the registration. */
   release(): Promise<void>
-  /** The same, at the end of a block with `await using`. */
+  /** Calls `release()` at the end of an `await using` block. */
   [Symbol.asyncDispose](): Promise<void>
 }
 
@@ -42,7 +46,7 @@ export async function registerKey(
   link.releases.add(releaseOnClose)
   const release = async (): Promise<void> => {
     link.releases.delete(releaseOnClose)
-    // The end of the client has given it back.
+    // Closing the client has already released the key.
     if (link.closeSignal.aborted) return
     await link.call(`end of ${label}`, {}, (_connection, callOptions) =>
       registration.end(callOptions),

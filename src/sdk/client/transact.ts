@@ -1,9 +1,10 @@
-// transact.ts: reads and writes of several keys as a program does them, committed together, after
-// the software transactional memory of Go's client. All reads are of one revision. At the end they
-// are compared with what is there: if another program was faster, the work is done again.
+// This module implements `Etcd.transact()`, an optimistic transaction modeled on the software
+// transactional memory (STM) of etcd's Go client. All reads are made at one revision and writes are
+// buffered. The commit succeeds only if no key that was read has changed; otherwise the function
+// runs again.
 //
-//     read a, b at 12      work, write c      commit: are a and b as at 12?  yes: c is written
-//                                                            no: again, with a and b of the answer
+//     read a, b at 12      buffer write of c      commit: a, b unchanged?  yes: c is written
+//                                                     no: retry with a and b from the response
 
 import type { CallOptions } from '../../connection/calls.js'
 import type { Connection } from '../../connection/connection.js'
@@ -15,24 +16,30 @@ import { type Lease, leaseIdToDecimal } from './lease.js'
 import type { ClientLink } from './link.js'
 import type { RetrySettings } from './write.js'
 
-/** What a function given to transact() reads and writes with. */
+/** The reads and writes available to the function passed to `Etcd.transact()`. */
 export interface Transacting {
-  /** The value as text; undefined: there is no such key. What was written before is seen. */
+  /**
+   * Returns the value as a string, or undefined if the key does not exist. Earlier writes in this
+   * transaction are visible.
+   */
   get(key: Data): Promise<string | undefined>
-  /** The value, parsed. @throws SyntaxError when it is not JSON */
+  /** Returns the value parsed as JSON. Throws a SyntaxError if it is not valid JSON. */
   getJson<T = unknown>(key: Data): Promise<T | undefined>
-  /** Written when the function has ended, with all the others. A lease stays with its key. */
+  /**
+   * Buffers a write, which is committed with all others when the function returns. A key that was
+   * read keeps its lease unless `lease` is given.
+   */
   put(key: Data, value: Data, options?: { lease?: Lease | string }): void
-  /** The value as JSON. */
+  /** Buffers a write of the value as JSON. */
   putJson(key: Data, value: unknown, options?: { lease?: Lease | string }): void
-  /** Deleted when the function has ended, with all the others. */
+  /** Buffers a deletion, which is committed with all other writes when the function returns. */
   delete(key: Data): void
 }
 
 type ReadResult = StoredKey | undefined
 
 interface BufferedWrite {
-  /** undefined: delete it. */
+  /** Undefined means that the key is deleted. */
   readonly value: Buffer | undefined
   readonly lease: string | undefined
 }
@@ -56,13 +63,13 @@ export async function transact<T>(
         const response = await attempt.commit({ retry, isRetry })
         if (response !== undefined) link.recordHeader(response.header, settings)
         if (response?.succeeded !== false) return result
-        // At once: what the answer says is new, and every moment makes it older.
+        // Retry without a delay, while the values in the response are still current.
         prefetched = attempt.readsFrom(response)
         revision = response.header?.revision ?? '0'
       } catch (error) {
         const isCompacted = error instanceof EtcdError && error.code === 'compacted'
         if (!isCompacted) throw error
-        // The revision of its first read was compacted before the last one.
+        // The revision of the first read was compacted before the last read.
         prefetched = new Map()
         revision = '0'
       }
@@ -80,12 +87,13 @@ interface AttemptDeps {
 class TransactionAttempt implements Transacting {
   readonly #deps: AttemptDeps
   /**
-   * Keys as latin1, so that each is one text. What the last attempt knows is read without a call.
+   * Values from the previous attempt's failed commit, which need no RPC. These maps use latin1
+   * keys, so that any bytes form a unique string.
    */
   readonly #prefetched: ReadonlyMap<string, ReadResult>
   readonly #reads = new Map<string, Promise<ReadResult> | ReadResult>()
   readonly #writes = new Map<string, BufferedWrite>()
-  /** Of all reads; '0' before the first one. */
+  /** The revision of all reads, or '0' before the first one. */
   #revision: string
   #firstRead: Promise<unknown> | undefined
 
@@ -123,7 +131,10 @@ class TransactionAttempt implements Transacting {
     this.#writes.set(this.#toMapKey(key), { value: undefined, lease: undefined })
   }
 
-  /** undefined: there is nothing to commit. All reads are of one revision anyway. */
+  /**
+   * Commits the writes. Returns undefined if there is nothing to write; the reads need no check,
+   * since they share one revision.
+   */
   async commit({
     retry,
     isRetry,
@@ -133,7 +144,8 @@ class TransactionAttempt implements Transacting {
   }): Promise<TxnResponse | undefined> {
     if (this.#writes.size === 0) return undefined
     const { connection, options } = this.#deps
-    // See bound-write.ts: each copy is bound to what was there before.
+    // As in `compareAndSwap`, make every write conditional on the key's revision, so that a
+    // duplicate request has no effect.
     if (retry) await Promise.all([...this.#writes.keys()].map((mapKey) => this.#read(mapKey)))
     const reads = await Promise.all(
       [...this.#reads].map(async ([mapKey, read]) => [mapKey, await read] as const),
@@ -146,7 +158,8 @@ class TransactionAttempt implements Transacting {
     const isAlreadyApplied = [...this.#writes].every(([mapKey, write]) =>
       matchesWrite(stored.get(mapKey), write),
     )
-    // Of two copies the second one finds what the first one wrote.
+    // If the request was sent twice, the second one fails and finds the values that the first one
+    // wrote.
     if (retry && isRetry && isAlreadyApplied) return undefined
     const success = [...this.#writes].map(([mapKey, { value, lease }]) => {
       const key = toKeyBytes(mapKey)
@@ -159,7 +172,10 @@ class TransactionAttempt implements Transacting {
     return connection.kv.txn({ compare, success, failure }, txnOptions)
   }
 
-  /** What the answer to a commit that failed says of the keys that were read. */
+  /**
+   * Returns the current values of the keys that were read, taken from the response to a failed
+   * commit.
+   */
   readsFrom({ responses }: TxnResponse): Map<string, ReadResult> {
     const mapKeys = [...this.#reads.keys()]
     return new Map(
@@ -181,7 +197,7 @@ class TransactionAttempt implements Transacting {
     return read
   }
 
-  /** The first answer says which revision all others are of. */
+  /** Reads a key from etcd. The first response fixes the revision for all later reads. */
   async #fetch(mapKey: string): Promise<ReadResult> {
     const { connection, options } = this.#deps
     if (this.#revision === '0' && this.#firstRead !== undefined) await this.#firstRead

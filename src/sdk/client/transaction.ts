@@ -1,4 +1,5 @@
-// transaction.ts: several reads and writes at one revision, if all conditions hold.
+// `Transaction` builds an etcd transaction: conditions, and the operations to apply atomically
+// depending on whether they all hold.
 
 import { prefixRange } from '../../connection/key-range.js'
 import type { Compare, DeepPartial, RequestOp, TxnResponse } from '../../protocol/etcd/gen/rpc.js'
@@ -7,13 +8,17 @@ import { type Lease, leaseIdToDecimal } from './lease.js'
 import type { CallSettings, ClientLink } from './link.js'
 
 /**
- * What of a key is compared. `version` and `createRevision` are 0 for a key that does not exist.
+ * The field of a key that a condition compares. `version` and `createRevision` are 0 for a key that
+ * does not exist.
  */
 export type ComparedField = 'value' | 'version' | 'createRevision' | 'modRevision'
-/** How a condition compares. */
+/** The comparison operator of a condition. */
 export type ComparedBy = '=' | '!=' | '<' | '>'
 
-/** Operations of a transaction, in their order. */
+/**
+ * A builder for the operations of one branch of a transaction. They run in the order in which they
+ * are added.
+ */
 export interface Operations {
   put(key: Data, value: Data, options?: { lease?: Lease | string }): Operations
   get(key: Data): Operations
@@ -22,28 +27,31 @@ export interface Operations {
   deletePrefix(prefix: Data): Operations
 }
 
-/** What a transaction did. */
+/** The result of a committed transaction. */
 export interface TransactionResult {
-  /** Whether the conditions held. */
+  /** Whether all conditions held, so that the `then` branch ran rather than the `else` branch. */
   readonly succeeded: boolean
-  /** The revision that it made, or that its reads are of. */
+  /** The revision that the transaction created or, if it wrote nothing, at which it read. */
   readonly revision: number
-  /** One for each operation that was run: what a get found, how many keys a delete deleted. */
+  /** One result for each operation of the branch that ran, in order. */
   readonly results: readonly OperationResult[]
 }
 
-/** What one operation of a transaction did. */
+/** The result of one operation of a transaction. */
 export interface OperationResult {
-  /** What a get found. */
+  /** The entries that a `get` or `getPrefix` found. */
   readonly entries: readonly Entry[]
-  /** How many keys a delete deleted. */
+  /** The number of keys that a `delete` or `deletePrefix` deleted. */
   readonly deleted: number
 }
 
 const compareTargets = { version: 0, createRevision: 1, modRevision: 2, value: 3 } as const
 const compareResults = { '=': 0, '>': 1, '<': 2, '!=': 3 } as const
 
-/** Conditions, and what to do when they hold or not; commit() sends it. */
+/**
+ * A transaction builder. Add conditions with `if()` and operations with `then()` and `else()`, and
+ * send it with `commit()`.
+ */
 export class Transaction {
   readonly #link: ClientLink
   readonly #prefix: Buffer
@@ -56,7 +64,10 @@ export class Transaction {
     this.#prefix = prefix
   }
 
-  /** All conditions have to hold. Values are compared as bytes, the rest as numbers. */
+  /**
+   * Adds a condition; all conditions must hold. Values are compared as bytes, and the other fields
+   * as numbers.
+   */
   if(key: Data, field: ComparedField, operator: ComparedBy, value: Data | number): this {
     const operand =
       typeof value === 'number'
@@ -76,10 +87,10 @@ export class Transaction {
     return this
   }
 
-  /** What to do when the conditions hold. */
+  /** Adds the operations to run if all conditions hold. */
   // biome-ignore lint/suspicious/noThenProperty: see below how an `await` is told apart.
   then(add: (operations: Operations) => unknown, rejected?: unknown): this {
-    // `await` calls then() with two functions: somebody has forgotten commit().
+    // `await` calls then() with two functions, which means that the caller forgot commit().
     if (rejected !== undefined) {
       throw new TypeError('a transaction does nothing before commit()')
     }
@@ -87,13 +98,13 @@ export class Transaction {
     return this
   }
 
-  /** What to do when one does not. */
+  /** Adds the operations to run if any condition fails. */
   else(add: (operations: Operations) => unknown): this {
     add(this.#builderFor(this.#failure))
     return this
   }
 
-  /** Sends it. Nothing has happened before. */
+  /** Sends the transaction to etcd. Nothing is sent before this call. */
   async commit(settings: CallSettings = {}): Promise<TransactionResult> {
     const request = { compare: this.#compare, success: this.#success, failure: this.#failure }
     const txnResponse = await this.#link.call('transaction', settings, ({ kv }, options) =>

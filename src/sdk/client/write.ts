@@ -1,4 +1,4 @@
-// writing.ts: one key is written, perhaps under conditions, or keys are deleted.
+// This module implements the client's `put()`, `update()` and deletions.
 
 import type { CallOptions } from '../../connection/calls.js'
 import { type CompareAndSwapParams, compareAndSwap } from '../../connection/compare-and-swap.js'
@@ -11,32 +11,32 @@ import { type Data, toBuffer } from './entry.js'
 import { type Lease, leaseIdToDecimal } from './lease.js'
 import type { CallSettings, ClientLink } from './link.js'
 
-/** How to delete. */
+/** Options for deletions. */
 export interface DeleteSettings extends CallSettings {
-  /** Have `onAnswer` told what was there before. */
+  /** Passes the entries that were deleted or overwritten to `onAnswer`, as `previous`. */
   previous?: boolean
 }
 
-/** How to write what must get through. */
+/** Options for writes that can be retried. */
 export interface RetrySettings extends CallSettings {
   /**
-   * Do it again when it is not known whether it was done, as when its server has died or hangs. So
-   * it may be done twice.
+   * Retries the write if its outcome is unknown, for example because the server died or hangs. The
+   * write may then be applied twice.
    */
   retry?: boolean
 }
 
-/** How to write, and under which conditions. */
+/** Options and conditions for `Etcd.put()`. */
 export interface PutSettings extends DeleteSettings, RetrySettings {
-  /** The key goes away after this time. */
+  /** Deletes the key after this time. It cannot be combined with `lease`. */
   ttl?: Duration
-  /** The key goes away with this lease. */
+  /** Attaches the key to this lease, so that it is deleted when the lease ends. */
   lease?: Lease | string
-  /** Write only if there is no such key. */
+  /** Writes only if the key does not exist. */
   ifAbsent?: boolean
-  /** Write only if the key was changed last at this revision. */
+  /** Writes only if the key was last modified at this revision. */
   ifRevision?: number
-  /** Write only if the key has this value. */
+  /** Writes only if the key currently has this value. */
   ifValue?: Data
 }
 
@@ -46,7 +46,7 @@ export interface WriteContext {
   prefixLength: number
 }
 
-/** False: a condition did not hold. */
+/** Writes a key. Returns false if a condition failed. */
 export async function putKey(
   { link, label, prefixLength }: WriteContext,
   { key, value }: { key: Buffer; value: Data },
@@ -79,7 +79,7 @@ export async function putKey(
       : await sendPut(connection, { request, compare }, options)
     const stored = wantsPrevious && previous !== undefined ? [previous] : []
     link.recordHeader(header, settings, { stored, prefixLength })
-    // The lease that was made for this key has nothing to hold.
+    // Nothing was written, so the lease that was granted for this key is not needed.
     if (!isWritten && seconds !== undefined) {
       await revokeLease(connection, request.lease, options)
     }
@@ -104,7 +104,10 @@ async function sendPut(
   return { isWritten: succeeded, header, previous: responses[0]?.response_put?.prev_kv }
 }
 
-/** What was written, or is there when `change` leaves it as it is. */
+/**
+ * Applies `change` to a key atomically. Returns the new value, or the current one if `change`
+ * returns undefined.
+ */
 export async function updateKey(
   { link, label }: WriteContext,
   {
@@ -125,7 +128,8 @@ export async function updateKey(
     result = next ?? text
     return next === undefined ? undefined : { value: toBuffer(next), lease: stored?.lease ?? '0' }
   }
-  // Before that an error need not say that something may have been done.
+  // Label errors before the first read as reads, so that their message does not warn that a write
+  // may have been applied.
   const currentLabel = () => (hasRead ? label() : `read for ${label()}`)
   await link.call(currentLabel, settings, async (connection, options) => {
     const write = { key, computeValue, isRepeatable: retry }
@@ -135,7 +139,7 @@ export async function updateKey(
   return result
 }
 
-/** How many there were. */
+/** Deletes a range and returns the number of deleted keys. */
 export async function deleteKeys(
   { link, label, prefixLength }: WriteContext,
   range: Partial<KeyRange>,

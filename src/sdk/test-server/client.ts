@@ -1,16 +1,17 @@
-// client.ts: the clients that a server hands out: ours, or those of the package etcd3, which is for
-// whoever uses them to install. Each is loaded when it is asked for.
+// This module creates the clients that a test server provides: tsctl's own `Etcd`, or one from the
+// `etcd3` package, which the user must install. Each is loaded lazily.
 import type { Etcd3, IOptions } from 'etcd3'
 import type { Etcd, EtcdOptions } from '../client/client.js'
 
+/** The address and credentials that a client needs to connect to a test server. */
 export interface ConnectionInfo {
   readonly hosts: string
-  /** The certificate to trust. */
+  /** The PEM certificate to trust, if the server uses a self-signed one. */
   readonly ca: string | undefined
   readonly rootPassword: string | undefined
 }
 
-/** Clients of one server, closed together. */
+/** The clients that were opened for one server or cluster, so that they can be closed together. */
 export class ClientSet {
   readonly #clients = new Set<Etcd3 | Etcd>()
 
@@ -51,10 +52,16 @@ export class ClientSet {
   }
 }
 
-/** Our client, loaded before tests use fake timers, which it would take for real ones. */
+/**
+ * Preloads tsctl's client before a test installs fake timers, which the client would otherwise
+ * capture as the real ones.
+ */
 export const loadClient = (): Promise<unknown> => import('../client/client.js')
 
-/** Inside of `try`, so that bundlers take a project that does not have it. */
+/**
+ * Imports `etcd3`. The import is inside `try` so that bundlers accept a project that does not have
+ * the package.
+ */
 async function importEtcd3() {
   try {
     return await import('etcd3')
@@ -64,9 +71,10 @@ async function importEtcd3() {
   }
 }
 
-/** For a program that is started beside the server. */
+/** Returns the environment variables that point a child process at the server. */
 export function serverEnvironment(endpoint: string): Record<string, string> {
-  // A context that is named in the environment of the tests would lead to another cluster.
+  // Clear any context inherited from the test's environment, because it would select another
+  // cluster.
   const TSCTL_CONTEXT = ''
   return {
     ETCDCTL_API: '3',

@@ -1,5 +1,5 @@
-// clock.ts: a clock that goes with the machine's and can be put forward, so that a test
-// need not wait for a lease to run out.
+// `AdvancingClock` follows a base clock but can be moved forward, so that a test does not have to
+// wait for a lease to expire.
 import type { Clock, Timer } from '../../platform/clock.js'
 
 interface PendingTimer {
@@ -51,12 +51,15 @@ export class AdvancingClock implements Clock {
     return { cancel: () => timer.cancel() }
   }
 
-  /** Time has passed, but nobody is told yet. */
+  /** Moves the clock forward without firing any timers. Call `runDue` to fire them. */
   shift(ms: number): void {
     this.#offsetMs += ms
   }
 
-  /** Calls back, in order, whoever is due now. Who calls back regularly does so once. */
+  /**
+   * Fires all timers that are due, in order. A repeating timer fires only once, however many
+   * intervals have passed.
+   */
   runDue(): void {
     const now = this.now()
     const dueTimers = [...this.#pending].filter(({ dueAtMs }) => dueAtMs <= now)

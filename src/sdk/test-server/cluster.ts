@@ -1,14 +1,14 @@
-// cluster.ts: a cluster inside a program: several members, each with its own directory and
-// ports, that talk to each other over loopback as members on three machines would.
+// This module runs a test cluster inside the current process. Each member has its own directory and
+// ports, and the members communicate over loopback as they would across machines.
 //
 //     await using cluster = await startCluster({ size: 3 })
 //     const leader = await cluster.leader()
-//     await leader.kill()                                  // the others elect another one
+//     await leader.kill()                                  // the others elect a new leader
 //     await leader.start()
-//     cluster.partition([cluster.members[0]])              // alone; heal() ends it
+//     cluster.partition([cluster.members[0]])              // isolated until heal()
 //
-// Data lie in a temporary directory, unless another is given, and go with the cluster. Members do
-// not keep the process alive; what a program waits for does.
+// Unless `dir` is set, data is stored in a temporary directory that is removed when the cluster
+// stops. The members do not keep the process alive, but a pending operation on the cluster does.
 import { existsSync } from 'node:fs'
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -32,63 +32,92 @@ import {
 } from './ports.js'
 import { registerRunning, Shutdown, startedBy } from './shutdown.js'
 
-/** How a cluster is to be; everything has a default. */
+/** The options for `startCluster`. All of them have defaults. */
 export interface ClusterOptions {
-  /** Default: 3, or as many as `dir` holds. */
+  /** The number of members. Default: 3, or the size of the cluster already stored in `dir`. */
   size?: number
-  /** Where members keep their data, to come back with. Default: a temporary directory. */
+  /**
+   * The directory in which the members keep their data, so that the cluster can be restarted.
+   * Default: a temporary directory.
+   */
   dir?: string
-  /** Where log lines go, from this level on. Default: nowhere. */
+  /** Receives the log lines at or above `level`. Default: no logging. */
   log?: { level: LogLevel; write(line: string): void }
-  /** Other settings of every member, by the names of etcd's flags in camel case. */
+  /** Additional settings for every member, named after etcd's flags in camelCase. */
   config?: Partial<ServerConfig>
 }
 
 /** One member of a cluster, which can be stopped, killed and started again. */
 export interface ClusterMember {
   readonly name: string
-  /** http://127.0.0.1:PORT; the same after a restart. */
+  /** The client URL, http://127.0.0.1:PORT. It stays the same across restarts. */
   readonly endpoint: string
-  /** Undefined until it has started for the first time. */
+  /** The member ID, or undefined until the member has started for the first time. */
   readonly id: bigint | undefined
   readonly isRunning: boolean
-  /** With what it has on disk. Resolves when it serves, which takes a majority of members. */
+  /**
+   * Starts the member from its data on disk. Resolves when it is serving, which requires a majority
+   * of the members.
+   */
   start(): Promise<void>
-  /** Hands over if it leads, and saves its state. */
+  /**
+   * Stops the member gracefully: it transfers leadership if it is the leader, and saves its state.
+   */
   stop(): Promise<void>
-  /** Without a word to anybody: connections break, and what is not in the log is not saved. */
+  /**
+   * Stops the member abruptly, as in a crash: connections break, and anything that is not in the
+   * log is not saved.
+   */
   kill(): Promise<void>
 }
 
-/** A cluster inside this program, and what a test can do with it. */
+/** A handle for controlling a test cluster that runs in this process. */
 export interface RunningCluster {
   readonly members: readonly ClusterMember[]
   readonly endpoints: readonly string[]
-  /** Variables for a program that is started with this cluster. */
+  /** Returns the environment variables that point a child process at this cluster. */
   env(): Record<string, string>
-  /** A client of the package etcd3 that knows all members; it is closed with the cluster. */
+  /** Creates an `etcd3` client for all members. It is closed when the cluster stops. */
   client(options?: Partial<IOptions>): Promise<Etcd3>
-  /** A client of tsctl/client for all members; it is closed with the cluster. */
+  /** Creates a tsctl/client client for all members. It is closed when the cluster stops. */
   etcd(options?: Partial<EtcdOptions>): Promise<Etcd>
-  /** The one that a majority follows; waits until there is one. @throws Error after 20 s */
+  /**
+   * Waits until a majority follows one leader, and returns that member.
+   * @throws Error after 20 s
+   */
   leader(): Promise<ClusterMember>
-  /** Resolves when it leads. @throws Error after 20 s */
+  /**
+   * Transfers leadership and resolves when `to` is the leader.
+   * @throws Error after 20 s
+   */
   moveLeader(to: ClusterMember): Promise<void>
-  /** Members reach each other only within their group; whom nobody names are a group too. */
+  /**
+   * Partitions the network so that members reach only those in their own group. Unlisted members
+   * form one more group. `heal` ends the partition.
+   */
   partition(...groups: readonly (readonly ClusterMember[])[]): void
   heal(): void
   stop(): Promise<void>
   [Symbol.asyncDispose](): Promise<void>
 }
 
-/** All members serve when this resolves. @throws ConfigError, and what listening throws */
+/**
+ * Starts a cluster and resolves when all members are serving.
+ * @throws ConfigError, or the error from listening on a port
+ */
 export const startCluster = (options: ClusterOptions = {}): Promise<RunningCluster> =>
   startClusterWithPorts(findFreePorts, options)
 
-/** A port is somebody else's by bad luck; so often only for another reason. */
+/**
+ * The number of start attempts. Another process can take a port by chance, but this many failures
+ * have a different cause.
+ */
 const startAttemptsMax = 5
 
-/** @param portsOf as many ports as it is asked for, and others when it is asked again */
+/**
+ * Like `startCluster`, with a custom port allocator.
+ * @param allocatePorts returns `count` ports, and different ones on each call
+ */
 export async function startClusterWithPorts(
   allocatePorts: (count: number) => Promise<number[]>,
   options: ClusterOptions,
@@ -116,13 +145,13 @@ export async function startClusterWithPorts(
   }
 }
 
-/** One of each for every member. */
+/** The client port and the peer port of each member. */
 interface Ports {
   client: readonly number[]
   peer: readonly number[]
 }
 
-/** A start that fails leaves no data behind. */
+/** Starts all members on the given ports. If that fails, it removes the data that it created. */
 async function startMembers(options: ClusterOptions, { client, peer }: Ports): Promise<Cluster> {
   const parentDir = options.dir ?? (await mkdtemp(path.join(tmpdir(), 'tsctl-cluster-')))
   const names = peer.map((_, index) => `member-${index + 1}`)
@@ -156,7 +185,10 @@ async function startMembers(options: ClusterOptions, { client, peer }: Ports): P
   return cluster
 }
 
-/** Elections in half a second, and nothing that has to outlive the machine. */
+/**
+ * Settings for fast tests: elections take half a second, and data does not have to survive a
+ * machine crash.
+ */
 const fastTestConfig: Partial<ServerConfig> = {
   heartbeatIntervalMs: 50,
   electionTimeoutMs: 500,
@@ -169,12 +201,12 @@ class Member implements ClusterMember {
   readonly endpoint: string
   id: bigint | undefined
   server: Server | undefined
-  /** Set by the cluster: tells the transport of a new server who is cut off. */
+  /** Set by the cluster to apply the current partitions to a newly started server. */
   onStarted: () => void = () => {}
   readonly #config: ServerConfig
   readonly #platform: Platform
   #startAbort: AbortController | undefined
-  /** One thing after the other, in the order asked for. */
+  /** The most recently queued operation. Starts and stops run one at a time, in call order. */
   #lastOperation: Promise<void> = Promise.resolve()
 
   constructor(config: ServerConfig, platform: Platform) {
@@ -231,7 +263,7 @@ class Cluster implements RunningCluster {
   readonly members: readonly Member[]
   readonly #tempDir: string | undefined
   readonly #clients = new ClientSet()
-  /** The group that each member is in; all in one: everybody reaches everybody. */
+  /** The partition group of each member. It is empty when there is no partition. */
   readonly #groups = new Map<ClusterMember, number>()
   readonly #shutdown = new Shutdown({
     owner: this,
@@ -295,7 +327,8 @@ class Cluster implements RunningCluster {
       try {
         await leader.server?.service.transferLeadership(to.id)
       } catch (error) {
-        // On a busy machine another may have been elected meanwhile, or the time have been short.
+        // On a busy machine, another member may have been elected meanwhile, or the transfer may
+        // have timed out.
         if (systemClock.now() >= deadlineMs) throw error
         await sleep(pollIntervalMs)
       }
@@ -315,7 +348,7 @@ class Cluster implements RunningCluster {
   }
 
   async #stop(): Promise<void> {
-    // All end together, so nobody is left to hand over to.
+    // All members stop together, so there is no point in transferring leadership.
     await Promise.all(this.members.map((member) => member.kill()))
     if (this.#tempDir !== undefined) await rm(this.#tempDir, { recursive: true, force: true })
   }
@@ -332,7 +365,7 @@ class Cluster implements RunningCluster {
     })
   }
 
-  /** Makes every transport drop what goes to, or comes from, another group. */
+  /** Makes each member's transport drop the traffic to and from other partition groups. */
   #applyPartitions(): void {
     const groupOf = (member: Member) => this.#groups.get(member) ?? -1
     for (const member of this.members) {
@@ -351,10 +384,10 @@ function createPlatform({ log }: ClusterOptions): Platform {
   return { files: systemFiles, random: systemRandom, clock: systemClock, log: logger }
 }
 
-/** Of a timer of the machine: 24 days. */
+/** The longest delay that a system timer supports, about 24 days. */
 const longestDelayMs = 2 ** 31 - 1
 
-/** Nothing of a cluster keeps the process alive, except while somebody waits for it. */
+/** Keeps the process alive until `work` settles. The cluster's own sockets and timers do not. */
 async function keepProcessAlive<T>(work: Promise<T>): Promise<T> {
   const timer = systemClock.after(longestDelayMs, () => {})
   timer.hold?.()

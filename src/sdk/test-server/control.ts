@@ -1,10 +1,10 @@
-// control.ts: what a program does to the member inside it, at once and without a new start: an
-// empty store again, leases that end now, a user root.
+// This module manipulates a running test server without restarting it: it resets the store, expires
+// leases immediately and creates the root user.
 //
-// With its data in memory a member is the only one who knows its state, so the state can simply be
-// put back: revision 1, no keys, no leases, the users that it began with. With a directory the log
-// must be able to tell the same story again, so everything is deleted through the log, and the
-// revision goes on.
+// An in-memory server has no state outside the process, so a reset restores the initial state
+// directly: revision 1, no keys, no leases and the initial users. A server with a data directory
+// must reach the same state when it replays its log, so a reset deletes everything through Raft
+// proposals and the revision keeps increasing.
 import * as rpc from '../../protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import type { Handler, ServerCall } from '../../protocol/grpc/server/server.js'
@@ -14,6 +14,7 @@ import type { AuthRecords } from '../../storage/auth/store.js'
 
 const resetReason = 'the server was reset'
 
+/** Resets an in-memory server to revision 1, with the users and roles in `auth`. */
 export async function resetInMemory(deps: ServiceDeps, auth: AuthRecords): Promise<void> {
   await waitForPendingProposals(deps)
   const { store, hub, lessor, alarms } = deps
@@ -26,6 +27,9 @@ export async function resetInMemory(deps: ServiceDeps, auth: AuthRecords): Promi
   deps.size.defragment()
 }
 
+/**
+ * Resets a server that has a data directory by deleting all leases, alarms and keys through Raft.
+ */
 export async function resetOnDisk(deps: ServiceDeps): Promise<void> {
   await waitForPendingProposals(deps)
   const { hub, lessor, alarms, proposer } = deps
@@ -45,7 +49,10 @@ export async function resetOnDisk(deps: ServiceDeps): Promise<void> {
   await compactHistory(deps)
 }
 
-/** Or each reset would leave what it deleted behind, until the quota is reached. */
+/**
+ * Compacts and defragments the store. Otherwise the history of deleted keys would grow with each
+ * reset until it reached the quota.
+ */
 async function compactHistory({ store, proposer, auth, size }: ServiceDeps): Promise<void> {
   const { revision } = store
   if (revision <= store.compactRevision) return
@@ -58,16 +65,19 @@ async function compactHistory({ store, proposer, auth, size }: ServiceDeps): Pro
   size.defragment()
 }
 
-/** What was asked for before has come out of the log. */
+/** Waits until all earlier proposals are applied, by proposing a request that changes nothing. */
 async function waitForPendingProposals({ proposer, auth }: ServiceDeps): Promise<void> {
   const noOpRequest = rpc.AlarmRequest.encode({ action: 0, memberID: '0', alarm: 0 }).finish()
   await proposer.propose(requestField.alarm, noOpRequest, { identity: auth.rootIdentity })
 }
 
-/** Revokes leases that have run out now, not within half a second; resolves when they are gone. */
+/**
+ * Revokes expired leases now instead of within the usual half second. Resolves when they are gone.
+ */
 export async function expireLeases(deps: ServiceDeps): Promise<void> {
   for (;;) {
-    // Each is reported once, so the server's own watch over leases does not see these.
+    // `expired` returns each lease only once, so the server's own expiry loop will not revoke these
+    // too.
     const ids = deps.lessor.takeExpired()
     if (ids.length === 0) return
     await Promise.all(ids.map((id) => revoke(deps, id)))
@@ -79,19 +89,22 @@ async function revoke({ proposer, auth }: ServiceDeps, id: bigint): Promise<void
   try {
     await proposer.propose(requestField.leaseRevoke, request, { identity: auth.rootIdentity })
   } catch (error) {
-    // A client was faster.
+    // Ignore a lease that a client has already revoked.
     if (!(error instanceof EtcdError && error.code === 'leaseNotFound')) throw error
   }
 }
 
-/** In a directory they may be there already. */
+/** The errors that are expected when a data directory already contains the root user and role. */
 const alreadyExistsCodes: ReadonlySet<string> = new Set([
   'userAlreadyExist',
   'roleAlreadyExist',
   'userEmpty',
 ])
 
-/** Adds the user root with the role root, and turns authentication on, as a client would. */
+/**
+ * Adds the user root with the role root and enables authentication, using the same RPCs as a
+ * client.
+ */
 export async function enableRootAuth(methods: ReadonlyMap<string, Handler>, password: string) {
   const user = { name: 'root', password, options: undefined, hashedPassword: '' }
   const steps: readonly (readonly [method: string, request: Uint8Array])[] = [

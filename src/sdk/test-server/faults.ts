@@ -1,5 +1,5 @@
-// faults.ts: what goes wrong between clients and servers, on request, so that a test can
-// see how its client takes it. A method is named as in 'Put', 'KV/Put' or '*' for all.
+// This module injects faults between a test server and its clients, so that a test can check how
+// its client handles them. A method is named as in 'Put' or 'KV/Put'; '*' matches all methods.
 
 import type { Clock } from '../../platform/clock.js'
 import { toMilliseconds } from '../../protocol/etcd/duration.js'
@@ -7,27 +7,27 @@ import type { Handler, ServerCall, ServerStream } from '../../protocol/grpc/serv
 import { RpcError, type StatusCode, statusName } from '../../protocol/grpc/status.js'
 import { overrideStream, streaming, unary } from '../../server/rpc/handlers.js'
 
-/** How a call is to fail. */
+/** Describes the error that `Faults.fail` injects. */
 export interface Failure {
-  /** A gRPC status: 14, 'UNAVAILABLE' or 'Unavailable'. Default: Unavailable. */
+  /** The gRPC status, such as 14, 'UNAVAILABLE' or 'Unavailable'. Default: Unavailable. */
   code?: StatusCode | string
   message?: string
-  /** How many calls fail. Default: one. */
+  /** The number of calls that fail. Default: 1. */
   times?: number
 }
 
-/** What can go wrong between clients and a server, when a test wants it. */
+/** The faults that a test can inject between a server and its clients. */
 export interface Faults {
-  /** Breaks every connection. The server goes on to listen. */
+  /** Drops every client connection. The server keeps listening. */
   dropConnections(): void
-  /** Answers nothing until resume(): neither calls nor streams. */
+  /** Holds back all new calls and all stream responses until `resume` is called. */
   pause(): void
   resume(): void
-  /** Each call of the method takes so much longer; 0 takes it back. */
+  /** Delays each call of `method` by `duration`. A duration of 0 removes the delay. */
   latency(method: string, duration: number | string): void
-  /** The next calls of the method fail. */
+  /** Makes the next call of `method` fail, or the next `failure.times` calls. */
   fail(method: string, failure?: Failure): void
-  /** Takes everything back. */
+  /** Removes all injected faults. */
   clear(): void
 }
 
@@ -48,7 +48,9 @@ export class FaultInjector implements Faults {
     this.#clock = clock
   }
 
-  /** What breaks the connections is only there once the server is. */
+  /**
+   * Sets the function that drops connections, which is available only after the server has started.
+   */
   onDrop(drop: () => void): void {
     this.#dropConnections = drop
   }
@@ -89,7 +91,7 @@ export class FaultInjector implements Faults {
     this.#failures = []
   }
 
-  /** Puts itself in front of a handler. */
+  /** Wraps a gRPC handler so that the injected faults apply to it. */
   readonly wrap = (path: string, handler: Handler): Handler => {
     if (handler.kind === 'unary') {
       return unary((request, call) => {

@@ -1,22 +1,27 @@
-// hooks.ts: one server for all tests of a file, started before the first, emptied before
-// each, stopped after the last. How to say so to a test runner is for the entry of that runner.
+// This module provides one server for all tests in a file: it is started before the first test,
+// reset before each one and stopped after the last. The entry point for each test runner supplies
+// that runner's hooks.
 import { loadClient } from './client.js'
 import { startServer } from './library.js'
 import type { RunningServer, StartOptions } from './running-server.js'
 
-/** How the server of a test file is to be. */
+/** The options for `useServer`. */
 export interface HookOptions extends StartOptions {
-  /** Whether each test begins with an empty store. Default: yes. */
+  /** Whether each test starts with an empty store. Default: true. */
   resetBeforeEach?: boolean
 }
 
+/** The lifecycle hooks of a test runner. */
 export interface TestRunnerHooks {
   beforeAll(callback: () => Promise<void>): unknown
   beforeEach(callback: () => Promise<void>): unknown
   afterAll(callback: () => Promise<void>): unknown
 }
 
-/** What it returns can be used inside tests and hooks, when the server is there. */
+/**
+ * Registers the hooks and returns a proxy for the server. The proxy can be used only inside tests
+ * and hooks, while the server is running.
+ */
 export function registerServerHooks(hooks: TestRunnerHooks, options: HookOptions): RunningServer {
   const { resetBeforeEach = true, ...startOptions } = options
   let runningServer: RunningServer | undefined

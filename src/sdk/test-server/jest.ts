@@ -1,11 +1,11 @@
-// jest.ts: tsctl/jest. In a test file:
+// This module is the `tsctl/jest` entry point. Use it in a test file like this:
 //
 //     const { useServer } = require('tsctl/jest')
 //     const server = useServer()
 //     test('...', async () => { const client = await server.client() ... })
 //
-// jest gives its hooks as globals. With its fake timers two must stay real, for Node's own streams
-// and etcd3's transport need them:
+// Jest provides its hooks as globals. With Jest's fake timers, two functions must stay real because
+// Node's streams and etcd3's transport need them:
 //
 //     jest.useFakeTimers({ doNotFake: ['nextTick', 'setImmediate'] })
 import { type HookOptions, registerServerHooks, type TestRunnerHooks } from './hooks.js'
@@ -16,7 +16,7 @@ export type { HookOptions } from './hooks.js'
 export { type RunningServer, startServer } from './library.js'
 export type { SharedServer } from './shared.js'
 
-/** A server for the tests of this file, or of the describe() that this is called in. */
+/** Provides a server for the tests of the current file, or of the enclosing describe() block. */
 export function useServer(options: HookOptions = {}): RunningServer {
   const hooks: TestRunnerHooks = {
     beforeAll: globalHook('beforeAll'),
@@ -26,7 +26,10 @@ export function useServer(options: HookOptions = {}): RunningServer {
   return registerServerHooks(hooks, options)
 }
 
-/** The server that test files share, emptied of the keys of this file before each of its tests. */
+/**
+ * Connects to the server that all test files share. This file's keys are deleted before each of its
+ * tests.
+ */
 export const useSharedServer = (): SharedServer =>
   registerSharedServerHooks({
     beforeEach: globalHook('beforeEach'),

@@ -1,14 +1,15 @@
-// library.ts: a server inside a program, most often inside a test file: one call starts it on a
-// free port, with nothing to download and nothing on disk.
+// This module is the entry point of the test server, an etcd-compatible server that runs inside a
+// program, usually a test file. One call starts it on a free port, with nothing to download and
+// nothing on disk.
 //
 //     await using server = await startServer()
 //     const client = await server.client()      // or any client, with server.endpoint
 //     await client.put('a').value('1')
-//     await server.clock.advance('30s')         // leases run out now
-//     await server.reset()                      // an empty store again
+//     await server.clock.advance('30s')         // leases expire now
+//     await server.reset()                      // the store is empty again
 //
-// It runs in this process, on its own timers, and does not keep the process alive. One that was not
-// stopped is named when the process ends.
+// The server runs in this process on its own timers, and does not keep the process alive. A server
+// that was not stopped is reported when the process exits.
 
 import { type Clock, systemClock } from '../../platform/clock.js'
 import { systemFiles } from '../../platform/files.js'
@@ -36,7 +37,10 @@ export type { Failure, Faults } from './faults.js'
 export type { RunningServer, StartOptions } from './running-server.js'
 export { type ShareOptions, shareServer } from './thread.js'
 
-/** Starts a server; it serves when this resolves. @throws ConfigError, and what listening throws */
+/**
+ * Starts a server and resolves when it is serving.
+ * @throws ConfigError, or the error from listening on the port
+ */
 export async function startServer(options: StartOptions = {}): Promise<RunningServer> {
   const caller = startedBy()
   const server = options.thread ? await startInThread(options) : await startInCurrentThread(options)
@@ -92,7 +96,7 @@ function createConfig(options: StartOptions): ServerConfig {
   const url = `${scheme}://${host.includes(':') ? `[${host}]` : host}:${port}`
   const { requestBytes, txnOps, quotaBytes } = limits
   const config = serverConfig({
-    // The tests of its users wait for passwords to be hashed, and nobody attacks them.
+    // Use a low cost, because tests wait for password hashing and have no attackers to resist.
     bcryptCost: 4,
     ...options.config,
     dataDir: storage === 'memory' ? undefined : storage.dir,
@@ -101,7 +105,7 @@ function createConfig(options: StartOptions): ServerConfig {
     ...(txnOps !== undefined && { maxTxnOps: txnOps }),
     ...(quotaBytes !== undefined && { quotaBackendBytes: quotaBytes }),
   })
-  // It stays alone, whatever else on this machine may be a member of something.
+  // Never listen for peers, so that other cluster members on this machine cannot reach the server.
   return { ...config, listenPeerUrls: [] }
 }
 

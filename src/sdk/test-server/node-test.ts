@@ -1,4 +1,5 @@
-// node-test.ts: tsctl/node-test, for the test runner of Node. In a test file:
+// This module is the `tsctl/node-test` entry point, for Node's built-in test runner. Use it in a
+// test file like this:
 //
 //     import { test } from 'node:test'
 //     import { useServer } from 'tsctl/node-test'
@@ -13,10 +14,13 @@ export type { HookOptions } from './hooks.js'
 export { type RunningServer, startServer } from './library.js'
 export type { SharedServer } from './shared.js'
 
-/** A server for the tests of this file, or of the describe() that this is called in. */
+/** Provides a server for the tests of the current file, or of the enclosing describe() block. */
 export const useServer = (options: HookOptions = {}): RunningServer =>
   registerServerHooks({ beforeAll: before, beforeEach, afterAll: after }, options)
 
-/** The server that test files share, emptied of the keys of this file before each of its tests. */
+/**
+ * Connects to the server that all test files share. This file's keys are deleted before each of its
+ * tests.
+ */
 export const useSharedServer = (): SharedServer =>
   registerSharedServerHooks({ beforeEach, afterAll: after })

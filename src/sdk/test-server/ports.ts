@@ -1,21 +1,30 @@
-// ports.ts: ports for the members of a cluster, who must know each other's before they listen, and
-// come back to their own. They are taken from below those that the system gives to clients: one of
-// those may be some client's own by the time a member wants it.
+// This module allocates ports for the members of a test cluster, which must know each other's ports
+// before they listen and must get the same ports back after a restart. The ports are below the
+// ephemeral range, where an outgoing connection could take one before the member binds it.
 import { mkdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { createServer } from 'node:net'
 import path from 'node:path'
 import { openPort } from '../../protocol/grpc/server/listener.js'
 
 const portMin = 20_000
-/** Linux begins here with ports for clients; other systems higher. */
+/** The start of the ephemeral port range on Linux. It is higher on other systems. */
 const portEnd = 32_768
-/** More than a program uses as a rule. */
+/**
+ * The spacing between the first ports of different processes. It is more than a program typically
+ * uses.
+ */
 const portsPerProcess = 64
 
-/** Programs that run side by side have different process ids, and so begin apart. */
+/**
+ * The next port to try. It starts at an offset derived from the process ID, so that concurrent
+ * processes try different ports.
+ */
 let nextPort = portMin + ((process.pid * portsPerProcess) % (portEnd - portMin - portsPerProcess))
 
-/** All different, and free a moment ago. @throws Error when there are none */
+/**
+ * Returns `count` distinct ports that were free when checked.
+ * @throws Error if there are not enough
+ */
 export async function findFreePorts(count: number): Promise<number[]> {
   const ports: number[] = []
   for (let tried = portMin; tried < portEnd && ports.length < count; tried++) {
@@ -39,7 +48,7 @@ async function isFree(port: number): Promise<boolean> {
   }
 }
 
-/** Whether it was somebody else's after all. */
+/** Returns whether `error`, or one of its causes, is EADDRINUSE. */
 export function isPortTaken(error: unknown): boolean {
   if (!(error instanceof Error)) return false
   return ('code' in error && error.code === 'EADDRINUSE') || isPortTaken(error.cause)
@@ -48,9 +57,9 @@ export function isPortTaken(error: unknown): boolean {
 const peerPortsFile = (dir: string): string => path.join(dir, 'peer-ports.json')
 
 /**
- * The ports by which the members of a cluster know each other, kept beside their data: members
- * that come back have to find each other where they were. One port a member, in their order;
- * undefined: the directory holds no cluster yet.
+ * Reads the peer ports that are saved with a cluster's data, one per member in member order.
+ * Restarted members must use the same ports to find each other. Returns undefined if `dir` holds no
+ * cluster yet.
  */
 export async function loadPeerPorts(dir: string): Promise<number[] | undefined> {
   const file = peerPortsFile(dir)

@@ -1,4 +1,5 @@
-// running-server.ts: what a program says of the server that it wants, and what it gets.
+// This module defines the options for starting a test server and the handle that controls a running
+// one.
 import type { Etcd3, IOptions } from 'etcd3'
 import type { Clock } from '../../platform/clock.js'
 import type { LogLevel } from '../../platform/log.js'
@@ -9,57 +10,75 @@ import { ClientSet, type ConnectionInfo, serverEnvironment } from './client.js'
 import type { Faults } from './faults.js'
 import { Shutdown } from './shutdown.js'
 
-/** How a server is to be; everything has a default. */
+/** The options for `startServer`. All of them have defaults. */
 export interface StartOptions {
-  /** Default: 0, a free one. */
+  /** The port to listen on. Default: 0, which selects a free port. */
   port?: number
-  /** Address to listen on. Default: 127.0.0.1. */
+  /** The address to listen on. Default: 127.0.0.1. */
   host?: string
-  /** Default: in memory. A directory stays when the server stops, and is etcd's own. */
+  /**
+   * Where data is stored. Default: 'memory'. A directory uses etcd's format and is kept when the
+   * server stops.
+   */
   storage?: 'memory' | { dir: string }
-  /** True: with a certificate of its own, which `ca` then holds. Else PEM texts. */
+  /**
+   * Enables TLS. Pass true for a self-signed certificate, which is exposed as `ca`, or pass PEM
+   * texts.
+   */
   tls?: boolean | ServerTls
-  /** Turns authentication on, with the user root. */
+  /** Enables authentication and creates the user root with this password. */
   auth?: { rootPassword: string }
   limits?: {
-    /** Largest write. */
+    /** The maximum size of a write request. */
     requestBytes?: number
     txnOps?: number
-    /** Size of the database that raises the NOSPACE alarm. */
+    /** The database size at which the NOSPACE alarm is raised. */
     quotaBytes?: number
   }
-  /** What time is, before it is put forward. Default: the machine's. */
+  /** The base clock, to which `clock.advance` adds an offset. Default: the system clock. */
   clock?: Clock
-  /** Where log lines go, from this level on. Default: nowhere. */
+  /** Receives the log lines at or above `level`. Default: no logging. */
   log?: { level: LogLevel; write(line: string): void }
-  /** In a thread of its own, for tests that block the event loop. Default: in this one. */
+  /** Runs the server in a worker thread, for tests that block the event loop. Default: false. */
   thread?: boolean
-  /** Other settings, by the names of etcd's flags in camel case. */
+  /** Additional settings, named after etcd's flags in camelCase. */
   config?: Partial<ServerConfig>
 }
 
-/** A server inside this program, and what a test can do with it. */
+/** A handle for controlling a test server that runs in this process. */
 export interface RunningServer {
-  /** http://127.0.0.1:PORT */
+  /** The client URL, such as http://127.0.0.1:PORT. */
   readonly endpoint: string
-  /** The same, as etcd3 and others call it. */
+  /** The same as `endpoint`, under the name that etcd3 and other clients use. */
   readonly hosts: string
   readonly port: number
-  /** Until stop() is called. */
+  /** True until `stop` is called. */
   readonly isRunning: boolean
-  /** The certificate to trust, when the server made its own. */
+  /** The certificate to trust, if the server generated a self-signed one. */
   readonly ca: string | undefined
-  /** Variables for a program that is started with this server: tsctl, etcdctl, an application. */
+  /**
+   * Returns the environment variables that point a child process (tsctl, etcdctl or an application)
+   * at this server.
+   */
   env(): Record<string, string>
-  /** A client of tsctl/client; it is closed with the server. */
+  /** Creates a tsctl/client client. It is closed when the server stops. */
   etcd(options?: Partial<EtcdOptions>): Promise<Etcd>
-  /** A client of the package etcd3, which has to be installed; it is closed with the server. */
+  /**
+   * Creates a client from the `etcd3` package, which must be installed. It is closed when the
+   * server stops.
+   */
   client(options?: Partial<IOptions>): Promise<Etcd3>
-  /** Empties the store, ends watches, and takes faults back. In memory: revision 1 again. */
+  /**
+   * Empties the store, cancels watches and clears injected faults. An in-memory server also returns
+   * to revision 1.
+   */
   reset(): Promise<void>
   readonly clock: {
     now(): number
-    /** Puts the server's time forward; resolves when leases that ran out by it are gone. */
+    /**
+     * Moves the server's clock forward. Resolves when the leases that expired as a result have been
+     * revoked.
+     */
     advance(duration: number | string): Promise<void>
   }
   readonly faults: Faults
@@ -67,14 +86,21 @@ export interface RunningServer {
   [Symbol.asyncDispose](): Promise<void>
 }
 
-/** What differs between a server in this thread and one in a thread of its own. */
+/**
+ * The parts of a `ServerHandle` that differ between a server in the current thread and one in a
+ * worker thread.
+ */
 export interface ServerHandleDeps extends Pick<RunningServer, 'ca' | 'clock' | 'faults' | 'reset'> {
   endpoint: string
   auth: StartOptions['auth']
-  /** Ends the server, after its clients. */
+  /** Stops the server. It is called after the clients are closed. */
   end(): Promise<void>
 }
 
+/**
+ * The implementation of `RunningServer`, for a server in either the current thread or a worker
+ * thread.
+ */
 export class ServerHandle implements RunningServer {
   readonly endpoint: string
   readonly hosts: string

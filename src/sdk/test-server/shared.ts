@@ -1,28 +1,31 @@
-// shared.ts: what a test file has of a server that many files share, which run side by side in
-// processes of their own. shareServer() starts it, or `tsctl run -- ` in front of the command;
-// its address travels in the environment. Each file has a prefix of its own, which is emptied
-// before each test.
+// This module connects a test file to a server that is shared by many files running in parallel
+// processes. The server is started by `shareServer()` or by prefixing the test command with `tsctl
+// run -- `, and its address is passed in the environment. Each file gets its own key prefix, which
+// is emptied before each test.
 //
-// A prefix and not a store: a store for each file is what useServer() gives, by a server in the
-// file itself. This one is there for what only one server can do: any client and any program that
-// the tests start can use it, and nothing is started in each file.
+// Files are isolated only by prefix; `useServer()` gives each file a separate server instead. The
+// advantages of a shared server are that any client or program that the tests start can use it, and
+// that no file has to start a server.
 
 import { systemEnvironment } from '../../platform/environment.js'
 import { systemRandom } from '../../platform/random.js'
 import type { Etcd } from '../client/client.js'
 import type { TestRunnerHooks } from './hooks.js'
 
-/** What a test file has of the server that it shares with others. */
+/** A test file's handle to the server that it shares with other files. */
 export interface SharedServer {
-  /** http://127.0.0.1:PORT */
+  /** The client URL, such as http://127.0.0.1:PORT. */
   readonly endpoint: string
-  /** Where the keys of this file are. */
+  /** The key prefix that is reserved for this file. */
   readonly prefix: string
-  /** The client of this file; its keys are below the prefix. */
+  /** Returns this file's client, which keeps all its keys under `prefix`. */
   etcd(): Promise<Etcd>
 }
 
-/** What it returns can be used inside tests and hooks. */
+/**
+ * Registers the hooks that delete this file's keys, and returns a handle for use inside tests and
+ * hooks.
+ */
 export function registerSharedServerHooks({
   beforeEach,
   afterAll,

@@ -1,18 +1,22 @@
-// ending.ts: how a server or a cluster inside a program ends: once, and its clients with it.
-// Nothing keeps the process alive because of one that was not stopped, so it is named when the
-// process ends.
+// This module stops a test server or cluster exactly once, together with its clients. A server that
+// was never stopped does not keep the process alive, so this module also reports such servers when
+// the process exits.
 import { writeSync } from 'node:fs'
 import vm from 'node:vm'
 import type { ClientSet } from './client.js'
 
 interface ShutdownTarget {
-  /** What noteRunning() was told of. */
+  /** The server or cluster object that was passed to `registerRunning`. */
   owner: object
   clients: ClientSet
-  /** Ends what is the owner's own, after its clients. */
+  /** Stops the owner itself. It is called after the clients are closed. */
   end(): Promise<void>
 }
 
+/**
+ * Runs the shutdown of a test server or cluster once: it closes the clients and then stops the
+ * owner.
+ */
 export class Shutdown {
   readonly #target: ShutdownTarget
   #stopPromise: Promise<void> | undefined
@@ -25,7 +29,7 @@ export class Shutdown {
     return this.#stopPromise !== undefined
   }
 
-  /** The second call waits for the first. */
+  /** Starts the shutdown. Later calls return the same promise. */
   readonly stop = (): Promise<void> => {
     this.#stopPromise ??= this.#run()
     return this.#stopPromise
@@ -41,12 +45,17 @@ export class Shutdown {
 
 interface StartInfo {
   port: number
+  /** The test and source location that started the server, as text for the warning. */
   startedBy: string
 }
 
 const runningServers = new Map<object, StartInfo>()
 let hasExitListener = false
 
+/**
+ * Registers a started server or cluster, so that it is reported at process exit unless it is
+ * stopped first.
+ */
 export function registerRunning(server: object, startInfo: StartInfo): void {
   runningServers.set(server, startInfo)
   if (hasExitListener) return
@@ -56,14 +65,17 @@ export function registerRunning(server: object, startInfo: StartInfo): void {
   })
 }
 
-/** Tests of jest run in a context with a copy of `process`, which nobody tells of the end. */
+/**
+ * Returns the real `process`. Jest runs tests in a VM context with a copy that never receives the
+ * exit event.
+ */
 const realProcess = (): NodeJS.Process => vm.runInThisContext('process')
 
 function unregisterRunning(server: object): void {
   runningServers.delete(server)
 }
 
-/** A line for each. */
+/** Returns one warning line for each server that has not been stopped. */
 export function unstoppedServerWarnings(): string[] {
   return [...runningServers.values()].map(
     ({ port, startedBy }) =>
@@ -71,14 +83,17 @@ export function unstoppedServerWarnings(): string[] {
   )
 }
 
-/** To be asked first, as long as the caller stands in the stack. */
+/**
+ * Describes the test and source location that are starting a server. Call it before the first
+ * await, while the caller is still on the stack.
+ */
 export function startedBy(): string {
   const name = currentTestName()
   const location = callerLocation()
   return name === undefined ? `at ${location}` : `by the test "${name}" at ${location}`
 }
 
-/** jest and vitest tell it through their expect, where there is one. */
+/** Returns the name of the running test, which Jest and Vitest expose through a global `expect`. */
 function currentTestName(): string | undefined {
   const globalKeys: readonly PropertyKey[] = ['expect', Symbol.for('expect-global')]
   for (const key of globalKeys) {
@@ -92,7 +107,7 @@ function currentTestName(): string | undefined {
   return undefined
 }
 
-/** The first place in the stack that is not in the folder of this library. */
+/** Returns the first stack frame outside the test server's own directory. */
 function callerLocation(): string {
   const lines = (new Error().stack ?? '').split('\n').slice(1)
   const ownDirectory = frameDirectory(lines[0] ?? '')
@@ -102,5 +117,7 @@ function callerLocation(): string {
   return callerFrame?.replace(/^\s*at\s+(async\s+)?/, '') ?? 'an unknown place'
 }
 
-/** `    at f (/some/where/file.js:1:2)` is in /some/where. */
+/**
+ * Extracts the directory from a stack frame: ` at f (/some/where/file.js:1:2)` gives /some/where.
+ */
 const frameDirectory = (line: string): string => /\(?([^( ]*)\/[^/]*$/.exec(line)?.[1] ?? ''

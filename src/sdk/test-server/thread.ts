@@ -1,9 +1,9 @@
-// thread.ts: the server in a thread of its own, for tests that block the event loop or put
-// fake timers in the place of everything: here only messages are exchanged with it.
+// This module runs a test server in a worker thread, for tests that block the event loop or replace
+// all timers with fakes.
 //
-// What is asked for is a message to the thread, and the answer a message back. Where the answer is
-// not a promise (faults, the time) this thread waits for it, so that a fault is in force when the
-// next line of the test runs.
+// Each operation is a request message to the worker, followed by a response message. For
+// synchronous methods (faults and `clock.now`) the calling thread blocks until the response
+// arrives, so that a fault is in effect when the next line of the test runs.
 import { MessageChannel, type MessagePort, receiveMessageOnPort, Worker } from 'node:worker_threads'
 import { setEnvironmentVariables } from '../../platform/environment.js'
 import { serverEnvironment } from './client.js'
@@ -15,7 +15,10 @@ import {
   type StartOptions,
 } from './running-server.js'
 
-/** What the thread is asked for; `wake`: somebody sleeps until it is answered. */
+/**
+ * A request to the worker. If `wake` is set, the caller is blocked on it until the worker has
+ * responded.
+ */
 export interface WorkerRequest {
   id: number
   method: string
@@ -23,26 +26,34 @@ export interface WorkerRequest {
   wake?: Int32Array
 }
 
+/** The worker's response to the request with the same `id`. */
 export interface WorkerResponse {
   id: number
   result?: unknown
   error?: string
 }
 
-/** A log line that comes unasked. */
+/** A log line, which the worker sends without a request. */
 interface LogLine {
   line: string
 }
 
-/** Longer than anything that answers at once, short enough to end a test that hangs. */
+/**
+ * The timeout of a synchronous call. It is longer than any such call takes, but short enough to
+ * fail a hanging test.
+ */
 const syncCallTimeoutMs = 10_000
 
+/** The worker's result for the 'start' request. */
 export interface WorkerStartResult {
   endpoint: string
   ca: string | undefined
 }
 
-/** @throws whatever starting throws, as an Error of the same message */
+/**
+ * Starts a server in a worker thread. If that fails, throws an Error with the message of the
+ * original error.
+ */
 export async function startInThread(options: StartOptions): Promise<RunningServer> {
   const { clock, log, ...workerOptions } = options
   if (clock !== undefined) throw new TypeError('a clock cannot be given to another thread')
@@ -90,7 +101,7 @@ class ServerThread {
     })
   }
 
-  /** Sleeps until the thread has answered. */
+  /** Sends a request and blocks this thread until the worker responds. */
   callSync(method: string, ...args: readonly unknown[]): unknown {
     const wake = new Int32Array(new SharedArrayBuffer(4))
     let syncResponse: WorkerResponse | undefined
@@ -134,7 +145,7 @@ class ServerThread {
     this.#pending.clear()
   }
 
-  /** While an answer is awaited the process must live for it; else not for the server's sake. */
+  /** Keeps the process alive while a response is pending. An idle server does not keep it alive. */
   #ref(): void {
     this.#worker.ref()
     this.#port.ref()
@@ -173,12 +184,13 @@ function remoteControl(thread: ServerThread): Omit<ServerHandleDeps, 'auth' | 'c
   }
 }
 
-/** How to start the server that test files share. */
+/** The options for `shareServer`. */
 export type ShareOptions = Omit<StartOptions, 'auth' | 'clock' | 'thread' | 'tls'>
 
 /**
- * For a global setup: starts one server for all test files, in a thread of its own, and returns
- * what stops it. A runner that does not call that, as jest, takes it along when it ends.
+ * Starts one server for all test files in a worker thread, and returns a function that stops it.
+ * Call it from the runner's global setup. If the runner never calls that function, as with Jest,
+ * the server ends with the process.
  */
 export async function shareServer(options: ShareOptions = {}): Promise<() => Promise<void>> {
   const server = await startInThread(options)

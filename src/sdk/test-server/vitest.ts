@@ -1,4 +1,4 @@
-// vitest.ts: tsctl/vitest. In a test file:
+// This module is the `tsctl/vitest` entry point. Use it in a test file like this:
 //
 //     import { useServer } from 'tsctl/vitest'
 //     const server = useServer()
@@ -13,17 +13,20 @@ export type { HookOptions } from './hooks.js'
 export type { RunningServer, StartOptions } from './library.js'
 export type { SharedServer } from './shared.js'
 
-/** A server for the tests of this file, or of the describe() that this is called in. */
+/** Provides a server for the tests of the current file, or of the enclosing describe() block. */
 export const useServer = (options: HookOptions = {}): RunningServer =>
   registerServerHooks({ beforeAll, beforeEach, afterAll }, options)
 
-/** The server that test files share, emptied of the keys of this file before each of its tests. */
+/**
+ * Connects to the server that all test files share. This file's keys are deleted before each of its
+ * tests.
+ */
 export const useSharedServer = (): SharedServer =>
   registerSharedServerHooks({ beforeEach, afterAll })
 
 /**
- * A server for one test, which has to stop it. vitest ends its workers without a last word, so a
- * server that was forgotten is named when its test is over.
+ * Starts a server for one test, which must stop it. Vitest terminates its workers without an exit
+ * event, so a server that was not stopped is reported when its test finishes.
  */
 export async function startServer(options: StartOptions = {}): Promise<RunningServer> {
   const { currentTestName } = expect.getState()

@@ -1,5 +1,5 @@
-// worker.ts: the other side of thread.ts: one server in this thread, and answers
-// to what is asked of it.
+// This module is the worker thread that `startInThread` spawns. It runs one test server and
+// responds to requests from the parent thread.
 import { type MessagePort, workerData } from 'node:worker_threads'
 import type { LogLevel } from '../../platform/log.js'
 import type { Faults } from './faults.js'
@@ -7,7 +7,7 @@ import { startServer } from './library.js'
 import type { RunningServer, StartOptions } from './running-server.js'
 import type { WorkerRequest, WorkerResponse, WorkerStartResult } from './thread.js'
 
-// The thread was started with nothing but this.
+// The parent passes only its message port as `workerData`.
 const port = workerData as MessagePort
 let server: RunningServer | undefined
 
@@ -17,7 +17,7 @@ const methods: Readonly<Record<string, (...args: readonly unknown[]) => unknown>
   stop: () => requireServer().stop(),
   now: () => requireServer().clock.now(),
   advance: (duration) => requireServer().clock.advance(duration as number | string),
-  // The arguments were typed where they came from.
+  // The arguments were type-checked in the calling thread.
   fault(name, ...args) {
     const { faults } = requireServer()
     Reflect.apply(faults[name as keyof Faults], faults, args)
@@ -31,7 +31,8 @@ port.on('message', (request: WorkerRequest) => {
 async function handleRequest({ id, method, args, wake }: WorkerRequest): Promise<void> {
   let response: WorkerResponse
   try {
-    // What somebody sleeps for answers at once, and must not wait for a turn of the loop.
+    // A synchronous call returns its result directly. Do not await it, because the caller is
+    // blocked.
     const result = methods[method]?.(...args)
     response = { id, result: wake === undefined ? await result : result }
   } catch (error) {

@@ -1,36 +1,43 @@
-// access-control.ts: whose requests over plain HTTP are heard. The rules are etcd's, and stand
-// before every path of the client port, the JSON gateway included:
+// This module decides which non-gRPC HTTP requests the client port accepts. The rules are etcd's
+// and apply to every path, including the JSON gateway:
 //
-//   --host-whitelist   without TLS, the name that the client used for this server must be listed.
-//                      A web page can make its own name point to localhost ("DNS rebinding"), but
-//                      cannot make the browser say another name than that.
-//   --cors             pages of these origins are told that they may read the answer.
+//   --host-whitelist   Without TLS, the Host header must be in the list. A web page can
+//                      point its own name at localhost ("DNS rebinding"), but cannot make
+//                      the browser send a different Host header.
+//   --cors             Pages from these origins are allowed to read the response.
 //
-// Behind --client-cert-auth a certificate's name would be the user; over the gateway it cannot be,
-// so whoever shows one there is told so, once users matter.
+// With --client-cert-auth, a certificate's common name identifies the user. The gateway cannot pass
+// that identity on, so once authentication is enabled it rejects requests whose certificate has a
+// common name.
 import { type Reply, textError } from './reply.js'
 
 interface AccessRules {
-  /** As in http://app.example:8080; `*` allows all. */
+  /** The allowed origins, such as http://app.example:8080. `*` allows all. */
   cors: readonly string[]
-  /** Without ports; `*` allows all. */
+  /** The allowed host names, without ports. `*` allows all. */
   hostWhitelist: readonly string[]
-  /** Users are known by their certificate, so a nameless gateway would mislead. */
+  /**
+   * Whether users are identified by their certificate's common name, which the gateway would
+   * silently ignore.
+   */
   isCommonNameUser: boolean
 }
 
 interface AccessRequest {
-  /** Host of the request, with its port if it has one. */
+  /** The host of the request, including its port if it has one. */
   host: string
   origin: string
   isTls: boolean
-  /** Of a certificate that was checked; empty without one. */
+  /** The common name of the verified client certificate, or '' if there is none. */
   commonName: string
   isGateway: boolean
 }
 
+/**
+ * The result of `checkAccess`: a possible rejection, and the CORS headers to add to the response.
+ */
 export interface AccessDecision {
-  /** Undefined: go on. */
+  /** The error response to send, or undefined if the request is allowed. */
   rejection?: Reply
   headers: Readonly<Record<string, string>>
 }
@@ -57,7 +64,9 @@ const corsHeaders = (origin: string): Record<string, string> => ({
   'Access-Control-Allow-Headers': 'accept, content-type, authorization',
 })
 
-/** Without its port, if it has the form host:port or [host]:port, as for Go. */
+/**
+ * Removes the port from host:port or [host]:port, as Go does. Any other text is returned unchanged.
+ */
 export function stripPort(host: string): string {
   const [, bracketed, unbracketed] = /^(?:\[([^[\]]*)\]|([^:[\]]*)):[^:[\]]*$/.exec(host) ?? []
   return bracketed ?? unbracketed ?? host
@@ -66,7 +75,7 @@ export function stripPort(host: string): string {
 const commonNameIgnoredMessage =
   'CommonName of client sending a request against gateway will be ignored and not used as expected'
 
-/** etcd's words: they tell what to do. */
+/** Builds etcd's response to an unrecognized Host header, which explains how to fix the problem. */
 const unrecognizedHostReply = (name: string): Reply =>
   textError(
     421,

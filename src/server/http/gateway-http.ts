@@ -1,5 +1,5 @@
-// gateway-http.ts: the JSON gateway as a POST: the body of the request is what the method is asked,
-// the body of the answer what it says, a line for each message of a stream.
+// This module serves the JSON gateway over HTTP POST. The request body holds the RPC's request, and
+// the response body holds its response. A streaming RPC writes one line per message.
 import { once } from 'node:events'
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { type Handler, identifyPeer, type ServerCall } from '../../protocol/grpc/server/server.js'
@@ -17,9 +17,12 @@ import { jsonContentType } from './reply.js'
 export interface GatewayDeps {
   handlers: ReadonlyMap<string, Handler>
   bodyBytesMax: number
-  /** Of the request. */
+  /** The path of the request URL. */
   pathname: string
-  /** Ends streams, with the last word to the client as its reason. */
+  /**
+   * Aborts when the server stops, which ends streams. Its reason is the error that is sent to the
+   * client.
+   */
   stopping: AbortSignal
 }
 
@@ -47,9 +50,10 @@ export async function serveGateway(
     await (isStream ? Promise.race([callResult, rejectOnStop(stopping, call.signal)]) : callResult)
     if (isStream) endStream(response)
   } catch (thrown) {
-    // What the client still sends is not read, so nothing can follow it on this connection.
+    // The rest of the request body will not be read, so the connection cannot be reused.
     if (!request.complete && !response.headersSent) response.setHeader('Connection', 'close')
-    // A client that may ask for more would otherwise be listened to after its answer has ended.
+    // A client that is streaming requests would otherwise keep the connection open after the
+    // response has ended.
     if (stopping.aborted) response.once('finish', () => request.destroy())
     const failure = toGatewayFailure(thrown, { isStream })
     if (isStream) endStream(response, failure)
@@ -57,7 +61,10 @@ export async function serveGateway(
   }
 }
 
-/** The request must outlive an iteration that fails: it shares its socket with the answer. */
+/**
+ * Iterates over the body without destroying the request on an early exit, because the response uses
+ * the same socket.
+ */
 const bodyChunks = (request: IncomingMessage): AsyncIterable<Buffer> => ({
   [Symbol.asyncIterator]: () => request.iterator({ destroyOnReturn: false }),
 })
@@ -71,7 +78,10 @@ function httpCall(path: string, request: IncomingMessage, response: ServerRespon
   return { ...gatewayCall(path, request.headers.authorization, address), signal: controller.signal }
 }
 
-/** A certificate proves who the gateway's client is to the gateway, not to the services behind. */
+/**
+ * Builds the `ServerCall` for a gateway request. It omits the client certificate, which
+ * authenticates the client to the gateway but not to the gRPC services.
+ */
 export function gatewayCall(
   path: string,
   authorization: string | undefined,

@@ -1,15 +1,18 @@
-// gateway-paths.ts: the path of each method at the JSON gateway, as etcd has them.
+// This module maps the URL paths of the JSON gateway to gRPC methods, using the same paths as etcd.
 
-/** Whether a path belongs to the gateway; older clients still use the name of its trial time. */
+/** Returns whether a path belongs to the gateway. Older clients still use the /v3beta/ prefix. */
 export const isGatewayPath = (pathname: string): boolean => gatewayPrefix.test(pathname)
 
-/** /v3/kv/range → /etcdserverpb.KV/Range; undefined for a path without a method. */
+/**
+ * Maps a gateway path such as /v3/kv/range to a gRPC path such as /etcdserverpb.KV/Range. Returns
+ * undefined for an unknown path.
+ */
 export const rpcPath = (pathname: string): string | undefined =>
   rpcPaths.get(pathname.replace(gatewayPrefix, ''))
 
 const gatewayPrefix = /^\/v3(beta)?\//
 
-/** Words of a service's paths after /v3/, and the methods that they stand for. */
+/** For each gRPC service, its gateway paths after /v3/ and the methods that they map to. */
 const services: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   'etcdserverpb.KV': {
     'kv/range': 'Range',

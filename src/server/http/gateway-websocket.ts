@@ -1,9 +1,10 @@
-// gateway-websocket.ts: the JSON gateway over a WebSocket, for pages, whose browsers can neither
-// stream a request nor set headers of a WebSocket. Each message of the client is an object that the
-// method is asked, each object of the answer is a message. After the last one the server closes.
+// This module serves the JSON gateway over a WebSocket. It is meant for browsers, which can neither
+// stream a request body nor set headers on a WebSocket. Each message from the client is one JSON
+// request, and each JSON response is one message. The server closes the connection after the last
+// response.
 //
-// The handshake is a GET of the method's path. A token comes as the sub-protocol "Bearer, TOKEN" or
-// in the cookie `token`, as the proxy in front of etcd's gateway has it.
+// The handshake is a GET request for the method's path. The auth token is passed as the subprotocol
+// "Bearer, TOKEN" or in the `token` cookie, as with the WebSocket proxy in front of etcd's gateway.
 import type { IncomingMessage } from 'node:http'
 import type { Duplex } from 'node:stream'
 import type { Clock } from '../../platform/clock.js'
@@ -24,19 +25,22 @@ import {
   type WebSocketConnection,
 } from './websocket.js'
 
-/** Why a connection is closed (RFC 6455, section 7.4.1). */
+/** The WebSocket close codes (RFC 6455, section 7.4.1). */
 const closeCode = { normal: 1000, goingAway: 1001 } as const
 
 interface WebSocketDeps extends GatewayDeps {
-  /** Who is at the other end. */
+  /** The client's network address. */
   address: string
-  /** Of an answer by plain HTTP. */
+  /** The headers to add to the HTTP response if the handshake is rejected. */
   headers: Readonly<Record<string, string>>
   clock: Clock
   log: Log
 }
 
-/** `head` is what came behind the request. */
+/**
+ * Performs the handshake and serves one RPC. `head` holds the bytes that were received after the
+ * request headers.
+ */
 export async function serveWebSocket(
   deps: WebSocketDeps,
   request: IncomingMessage,
@@ -86,7 +90,10 @@ async function serveCall(
   else connection.close(closeCode.normal)
 }
 
-/** A line break ends each message, so that a word that is no object cannot wait for its end. */
+/**
+ * Appends a line break to each message, so that the parser does not wait for more input after a
+ * value that is not an object.
+ */
 async function* withLineBreaks(
   messages: AsyncIterator<Buffer, undefined>,
 ): AsyncGenerator<Buffer, void> {
@@ -99,7 +106,10 @@ async function* withLineBreaks(
 
 const lineBreak = Buffer.from('\n')
 
-/** As the header Authorization would have it; empty for none. */
+/**
+ * Returns the token from the cookie or the subprotocol in the form of an Authorization header, or
+ * '' if there is none.
+ */
 export function extractAuthorization({ headers }: Pick<IncomingMessage, 'headers'>): string {
   const [, cookie] = /(?:^|;)\s*token=([^;]*)/.exec(headers.cookie ?? '') ?? []
   if (cookie !== undefined) return `Bearer ${cookie}`

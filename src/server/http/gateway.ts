@@ -1,10 +1,10 @@
-// gateway.ts: the API as JSON: /v3/kv/range and its like. A request becomes the message of the gRPC
-// method behind its path and goes to that method's handler; so whatever holds for gRPC (tokens,
-// limits, errors) holds here. How the texts travel is not known here: by HTTP (gateway-http.ts) or
-// over a WebSocket (gateway-websocket.ts).
+// This module implements the JSON gateway to the gRPC API, which serves paths such as /v3/kv/range.
+// It converts a JSON request to the protobuf message of the matching gRPC method and calls that
+// method's handler, so tokens, limits and errors behave as they do in gRPC. It does not depend on
+// the transport, which is HTTP (`serveGateway`) or a WebSocket (`serveWebSocket`).
 //
-// One answer is one JSON object. A stream is an object {"result":...} for each message, and a last
-// one {"error":...} if it fails. Calls with a stream of requests take objects one after the other.
+// A unary response is one JSON object. A stream is one {"result":...} object per message, followed
+// by an {"error":...} object if it fails. A client-streaming call takes a sequence of JSON objects.
 import { type Json, parseJson } from '../../protocol/etcd/exact-json.js'
 import { methods } from '../../protocol/etcd/gen/schema.js'
 import {
@@ -23,7 +23,10 @@ export interface GatewayMethod {
   handler: Handler
 }
 
-/** @throws RpcError notFound */
+/**
+ * Returns the gRPC method for a gateway path.
+ * @throws RpcError notFound
+ */
 export function findGatewayMethod(
   pathname: string,
   handlers: ReadonlyMap<string, Handler>,
@@ -39,13 +42,14 @@ export function findGatewayMethod(
 
 export const isStreaming = ({ schema }: GatewayMethod): boolean => schema.kind !== 'unary'
 
-/** What a client is told in the place of an answer. */
+/** The error response to a failed gateway call. */
 export interface GatewayFailure {
-  /** Of HTTP. */
+  /** The HTTP status code. */
   status: number
   text: string
 }
 
+/** Converts an error to the HTTP status and JSON text that the gateway sends for it. */
 export function toGatewayFailure(
   thrown: unknown,
   { isStream }: { isStream: boolean },
@@ -55,23 +59,29 @@ export function toGatewayFailure(
   return { status: httpStatuses[code] ?? 500, text: isStream ? `{"error":${text}}` : text }
 }
 
-/** Bytes become a third longer in base64, and names stand beside them. */
+/**
+ * The factor by which JSON may exceed protobuf in size: base64 adds a third, and field names add
+ * more.
+ */
 const jsonSizeFactor = 2
 
-/** The largest text that a request within the limits of gRPC can be. */
+/** Returns the size limit for a JSON request that corresponds to the gRPC message size limit. */
 export const jsonBytesMax = (receiveMaxBytes: number): number => receiveMaxBytes * jsonSizeFactor
 
 interface GatewayCallParams {
   method: GatewayMethod
   call: ServerCall
-  /** Texts of the client, cut anywhere. */
+  /** The client's JSON text, in chunks that may be split anywhere. */
   body: AsyncIterable<Buffer>
   bodyBytesMax: number
-  /** Takes one object of the answer. */
+  /** Sends one JSON object of the response. */
   respond(text: string): Promise<void> | void
 }
 
-/** Asks and answers until the handler is done. @throws what failureOf() reads */
+/**
+ * Runs one RPC: passes the requests to the handler and sends its responses. Errors are thrown for
+ * `toGatewayFailure` to format.
+ */
 export async function runGatewayCall({
   method,
   body,
@@ -84,7 +94,7 @@ export async function runGatewayCall({
   await (isStreaming(method) ? runStream : runUnary)(context)
 }
 
-/** Rejects with the reason of `stopping`, unless the call is over before. */
+/** Rejects with the reason of `stopping` when that aborts, unless the call has ended first. */
 export function rejectOnStop(stopping: AbortSignal, callEnded: AbortSignal): Promise<never> {
   return new Promise((_, reject) => {
     const stop = () => reject(stopping.reason)
@@ -96,7 +106,7 @@ export function rejectOnStop(stopping: AbortSignal, callEnded: AbortSignal): Pro
 
 interface CallContext extends Pick<GatewayCallParams, 'method' | 'call' | 'respond'> {
   values: ReturnType<typeof parseJsonValues>
-  /** Of a request, as gRPC would have it. */
+  /** The gRPC size limit for one encoded request. */
   messageBytesMax: number
 }
 
@@ -136,7 +146,10 @@ async function runStream(context: CallContext): Promise<void> {
   await handler.handle(stream)
 }
 
-/** A call with one request takes the first object, and an empty body for an empty one. */
+/**
+ * Yields the encoded requests of a streaming call. A server-streaming call takes only the first
+ * object, and treats an empty body as an empty request.
+ */
 async function* encodedRequests(context: CallContext): AsyncGenerator<Buffer, void, void> {
   const { method, values } = context
   if (method.schema.kind === 'server_stream') {
@@ -171,10 +184,10 @@ const whitespace: ReadonlySet<number> = new Set([0x20, 0x09, 0x0a, 0x0d])
 const closingBrackets: ReadonlySet<number> = new Set([0x7d, 0x5d])
 
 /**
- * JSON values that follow one another, as a client posts them to a call that takes several:
- * `{"ID":"1"}{"ID":"2"}`, with or without white space between. A value is handed on when it is
- * whole, so that a client may keep the request open.
- * @throws RpcError resourceExhausted for a value over `bytesMax`, invalidArgument for no JSON
+ * Parses a sequence of JSON values such as `{"ID":"1"}{"ID":"2"}`, with or without whitespace
+ * between them. Each value is yielded as soon as it is complete, so a client may keep the request
+ * open.
+ * @throws RpcError resourceExhausted for a value over `bytesMax`, invalidArgument for invalid JSON
  */
 async function* parseJsonValues(
   body: AsyncIterable<Buffer>,
@@ -193,7 +206,8 @@ async function* parseJsonValues(
         if (byte === backslash) offset++
         else if (byte === quote) isInString = false
       } else if (depth === 0 && whitespace.has(byte)) {
-        // What stands before it is no object, but white space ends it.
+        // Any preceding text is a value other than an object or array, and whitespace terminates
+        // it.
         if (offset > 0) yield parseValue(buffer.subarray(0, offset))
         while (whitespace.has(buffer[offset + 1] ?? 0)) offset++
         buffer = buffer.subarray(offset + 1)

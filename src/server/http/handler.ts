@@ -1,5 +1,5 @@
-// handler.ts: plain HTTP on the client port: what health checks, Prometheus and people with curl
-// ask, and the JSON gateway.
+// This module routes the non-gRPC HTTP requests on the client port: health checks, Prometheus
+// metrics, /version, /debug/vars and the JSON gateway.
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Duplex } from 'node:stream'
 import type { Clock } from '../../platform/clock.js'
@@ -21,18 +21,19 @@ import { isWebSocketUpgrade } from './websocket.js'
 
 export interface HttpDeps {
   service: ServiceDeps
-  /** The gRPC methods, for the gateway. */
+  /** The gRPC handlers by method path, for the gateway. */
   handlers: ReadonlyMap<string, Handler>
   metrics: MetricsRegistry
-  /** Time of connections. */
+  /** The clock for connection timeouts. */
   clock: Clock
-  /** Aborts when the server stops, with what clients of streams are told then. */
+  /** Aborts when the server stops. Its reason is the error that is sent to streaming clients. */
   stopping: AbortSignal
   noteCheck: RecordCheckResult
+  /** Records the result of a /health request in the metrics. */
   noteHealth(isHealthy: boolean): void
 }
 
-/** What clients may ask. */
+/** Handles an HTTP request on the client port. */
 export function handleHttp(deps: HttpDeps, request: IncomingMessage, response: ServerResponse) {
   withErrorHandling(deps, request, response, async (url) => {
     const { rejection, headers } = checkRequestAccess(deps.service, request, url)
@@ -47,7 +48,10 @@ export function handleHttp(deps: HttpDeps, request: IncomingMessage, response: S
   })
 }
 
-/** Takes over what is to become a WebSocket of the gateway; all else is answered as it is asked. */
+/**
+ * Takes over a WebSocket upgrade request for the gateway. Returns false for any other request,
+ * which is then served as ordinary HTTP.
+ */
 export function tryHandleUpgrade(
   deps: HttpDeps,
   request: IncomingMessage,
@@ -70,7 +74,10 @@ export function tryHandleUpgrade(
   return true
 }
 
-/** Whatever goes wrong, the client hears of it. */
+/**
+ * Parses the URL and runs `handle`, making sure that the client gets an error response or a closed
+ * connection if either fails.
+ */
 function withErrorHandling(
   { service }: HttpDeps,
   request: IncomingMessage,
@@ -89,7 +96,7 @@ function withErrorHandling(
   })
 }
 
-/** Undefined for a target that is none, as in `GET //`. */
+/** Returns the request's URL, or undefined if its target is malformed, as in `GET //`. */
 function parseRequestUrl({ url = '/' }: IncomingMessage): URL | undefined {
   try {
     return new URL(url, baseUrl)
@@ -98,7 +105,10 @@ function parseRequestUrl({ url = '/' }: IncomingMessage): URL | undefined {
   }
 }
 
-/** A target is a path as a rule; one that is a whole URL names the host, too. */
+/**
+ * The base for resolving a request target. The target is usually a path, but may be an absolute URL
+ * with its own host.
+ */
 const baseUrl = 'http://localhost'
 
 function checkRequestAccess(
@@ -118,7 +128,10 @@ function checkRequestAccess(
   return checkAccess({ cors, hostWhitelist, isCommonNameUser }, accessRequest)
 }
 
-/** A port that knows nothing but how the member is; whoever may reach it may ask. */
+/**
+ * Handles a request on the metrics port, which serves only metrics and health checks and applies no
+ * access control.
+ */
 export function handleMetrics(
   deps: HttpDeps,
   request: IncomingMessage,
@@ -191,7 +204,10 @@ interface ProgressJson {
   state: string
 }
 
-/** The variables of /debug/vars: raft's own view of itself, for a person who looks. */
+/**
+ * Builds the body of /debug/vars: the Raft status and some process information, for manual
+ * debugging.
+ */
 function debugVars({ node, config }: ServiceDeps): string {
   const { id, term, vote, commit, leader, role, leadTransferee, progress } = node.status()
   const followers = [...progress].map(([member, { match, next, state }]) => [

@@ -1,11 +1,12 @@
-// health.ts: whether the member is well, for machines that ask by HTTP. /health is the older
-// question, answered as JSON which, as in etcd, calls itself plain text; /livez (is it alive:
-// restart it if not) and /readyz (may it be given requests) are lists of named checks.
+// This module implements the HTTP health endpoints. /health is the older one; it returns JSON with
+// a plain-text content type, as etcd does. /livez (should the member be restarted?) and /readyz
+// (can it serve requests?) each run a list of named checks.
 import { AlarmType } from '../../protocol/etcd/gen/rpc.js'
 import { isMemoryFull } from '../quota.js'
 import type { ServiceDeps } from '../rpc/service-deps.js'
 import { type Reply, textContentType, textError } from './reply.js'
 
+/** Builds the response for /health. */
 export async function healthReply(deps: ServiceDeps, query: URLSearchParams): Promise<Reply> {
   const reason = await unhealthyReason(deps, query)
   if (reason === '')
@@ -13,7 +14,10 @@ export async function healthReply(deps: ServiceDeps, query: URLSearchParams): Pr
   return textError(503, `{"health":"false","reason":${JSON.stringify(reason)}}`)
 }
 
-/** Why the member is not healthy, in etcd's words where it has some; empty when it is. */
+/**
+ * Returns the reason why the member is unhealthy, using etcd's text where there is one, or '' if it
+ * is healthy.
+ */
 async function unhealthyReason(deps: ServiceDeps, query: URLSearchParams): Promise<string> {
   const excluded = query.getAll('exclude')
   const isNoSpaceExcluded = excluded.includes('NOSPACE')
@@ -32,7 +36,7 @@ async function unhealthyReason(deps: ServiceDeps, query: URLSearchParams): Promi
   }
 }
 
-/** Throws why the check fails. */
+/** A health check, which throws an error with the reason if it fails. */
 type Check = (deps: ServiceDeps) => Promise<void> | void
 
 const checks = {
@@ -55,10 +59,13 @@ const probes: Readonly<Record<string, readonly CheckName[]>> = {
 
 export const isProbePath = (pathname: string): boolean => /^\/(livez|readyz)(\/|$)/.test(pathname)
 
-/** What each check of a probe gave last, for the metrics. */
+/** Records the latest result of a /livez or /readyz check in the metrics. */
 export type RecordCheckResult = (check: { type: string; name: string; isGood: boolean }) => void
 
-/** Undefined when there is no such check. */
+/**
+ * Builds the response for /livez, /readyz or a single check below them. Returns undefined if the
+ * check does not exist.
+ */
 export async function probeReply(
   deps: ServiceDeps,
   { pathname, searchParams }: URL,

@@ -1,7 +1,9 @@
-// json.ts: messages as JSON, the way the gateway of etcd has it. Requests may spell fields as in
-// the .proto files or in lowerCamel case, 64-bit numbers as strings or numbers, enums by name or
-// number; what nobody knows is skipped. Answers spell fields as the .proto files do, write 64-bit
-// numbers as strings, bytes as base64, enums by name, and leave out what is zero.
+// This module converts between protobuf messages and JSON in the same way as etcd's gateway.
+//
+// Requests may spell field names as in the .proto files or in lowerCamelCase, 64-bit integers as
+// strings or numbers, and enums as names or numbers. Unknown fields are ignored. Responses use the
+// .proto field names, strings for 64-bit integers, base64 for bytes and names for enums, and omit
+// zero values.
 import { encodeJsonString, type Json } from '../../protocol/etcd/exact-json.js'
 import * as auth from '../../protocol/etcd/gen/auth.js'
 import * as election from '../../protocol/etcd/gen/election.js'
@@ -15,7 +17,7 @@ type Codec = rpc.MessageFns<unknown>
 
 const modules: Readonly<Record<string, unknown>> = { ...auth, ...kv, ...rpc, ...lock, ...election }
 
-/** `type` is a full name, as in etcdserverpb.RangeRequest. */
+/** Returns the codec for a fully qualified message name such as etcdserverpb.RangeRequest. */
 function findCodec(type: string): Codec {
   const codec = modules[type.slice(type.lastIndexOf('.') + 1)]
   if (!isCodec(codec)) throw new Error(`${type} is no message`)
@@ -25,12 +27,16 @@ function findCodec(type: string): Codec {
 const isCodec = (value: unknown): value is Codec =>
   typeof value === 'object' && value !== null && 'encode' in value && 'decode' in value
 
-/** The encoded message. @throws RpcError invalidArgument for JSON that does not fit */
+/**
+ * Encodes a JSON value as a protobuf message of `type`.
+ * @throws RpcError invalidArgument if the JSON does not match the type
+ */
 export function encodeFromJson(type: string, value: Json): Uint8Array {
   const codec = findCodec(type)
   return codec.encode(codec.fromPartial(parseMessage(type, value))).finish()
 }
 
+/** Decodes a protobuf message of `type` and formats it as JSON. */
 export const decodeToJson = (type: string, data: Uint8Array): string =>
   formatMessage(type, findCodec(type).decode(Buffer.from(data)))
 
@@ -77,7 +83,7 @@ function parseValue(name: string, type: string, value: Json): unknown {
   }
 }
 
-/** Standard or URL alphabet, with or without padding. */
+/** Decodes base64 in the standard or URL-safe alphabet, with or without padding. */
 function parseBytes(name: string, value: Json): Buffer {
   if (typeof value !== 'string' || !/^[\w+/-]*={0,2}$/.test(value))
     throw invalidValueError(name, value)
@@ -107,7 +113,7 @@ function invalidValueError(name: string, value: Json): RpcError {
   return new RpcError(Status.invalidArgument, message)
 }
 
-/** range_end → rangeEnd */
+/** Converts a name such as range_end to rangeEnd. */
 const lowerCamel = (name: string): string =>
   name.replace(/_(.)/g, (_, letter: string) => letter.toUpperCase())
 
@@ -122,7 +128,9 @@ function formatMessage(type: string, message: unknown): string {
   return `{${parts.join(',')}}`
 }
 
-/** Undefined for what is left out. */
+/**
+ * Formats a field's value as JSON, or returns undefined if the field is empty and must be omitted.
+ */
 function formatField(type: string, value: unknown): string | undefined {
   const [, elementType] = /^repeated (.*)$/.exec(type) ?? []
   if (elementType === undefined) return isZero(value) ? undefined : formatValue(type, value)

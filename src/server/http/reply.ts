@@ -1,19 +1,22 @@
-// reply.ts: a short answer over plain HTTP.
+// This module defines and sends the short, non-streaming HTTP responses of the client port.
 import type { ServerResponse } from 'node:http'
 
-/** The text is a message for a machine or a person; what it is says `type`. */
+/** A complete HTTP response. `type` is the Content-Type of `body`. */
 export interface Reply {
   status: number
   body: string
   type?: string
-  /** The browser is not to guess another type. */
+  /**
+   * Whether to send `X-Content-Type-Options: nosniff`, which stops browsers from guessing another
+   * content type.
+   */
   isNosniff?: boolean
 }
 
 export const jsonContentType = 'application/json'
 export const textContentType = 'text/plain; charset=utf-8'
 
-/** An error as Go's servers write it: a line, and no guessing at its type. */
+/** Builds an error response as Go's `http.Error` does: one line of plain text, with nosniff. */
 export const textError = (status: number, message: string): Reply => ({
   status,
   body: `${message}\n`,
@@ -28,7 +31,7 @@ export function sendReply(
   if (type !== undefined) response.setHeader('Content-Type', type)
   if (isNosniff === true) response.setHeader('X-Content-Type-Options', 'nosniff')
   if (status === 405) response.setHeader('Allow', 'GET')
-  // Not writeHead(): the length of the body would not be known then.
+  // Avoid writeHead(), which would fix the headers before Node can compute Content-Length.
   response.statusCode = status
   response.end(body)
 }

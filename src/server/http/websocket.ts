@@ -1,7 +1,7 @@
-// websocket.ts: one WebSocket, from the handshake to the end of its connection. The package ws
-// knows the protocol; here is how fast it may go. Messages come through a queue that holds little:
-// whoever does not take them slows the client down, and so does a client that does not read its
-// answers.
+// This module manages one WebSocket connection from handshake to close. The `ws` package implements
+// the protocol, and this module adds backpressure. Incoming messages pass through a small queue,
+// and reading from the socket pauses when the consumer falls behind or the client does not read its
+// responses.
 import type { IncomingMessage } from 'node:http'
 import type { Duplex } from 'node:stream'
 import type { WebSocket } from 'ws'
@@ -9,7 +9,7 @@ import type { Clock, Timer } from '../../platform/clock.js'
 import { MessageQueue } from '../../protocol/grpc/message-queue.js'
 import { RpcError, Status } from '../../protocol/grpc/status.js'
 
-/** How long a client may take to leave after our goodbye. */
+/** The time that a client gets to close its end after the server has started closing. */
 const closeGraceMs = 5_000
 
 export const isWebSocketUpgrade = ({ headers }: IncomingMessage): boolean =>
@@ -18,7 +18,10 @@ export const isWebSocketUpgrade = ({ headers }: IncomingMessage): boolean =>
 const hasToken = (list: string | undefined, token: string): boolean =>
   (list ?? '').split(',').some((item) => item.trim().toLowerCase() === token)
 
-/** What a client hears whose handshake is not one, as from etcd; undefined for a good one. */
+/**
+ * Returns the raw HTTP response with which etcd rejects an invalid handshake, or undefined if the
+ * handshake is valid.
+ */
 export function handshakeRejection(
   { method, headers }: Pick<IncomingMessage, 'method' | 'headers'>,
   extraHeaders: Readonly<Record<string, string>>,
@@ -50,15 +53,16 @@ function formatRejection(
 interface WebSocketOptions {
   clock: Clock
   messageBytesMax: number
-  /** The one chosen of those that the client offers. */
+  /** The subprotocol selected from those that the client offered. */
   protocol: string | undefined
-  /** Why it ended, when that was the client's mistake or the network's. */
+  /** Called when the connection fails because of a client or network error. */
   onFailure(error: Error): void
 }
 
 /**
- * Ends a connection with the answer to a bad handshake. Node has let go of it, so nobody else hears
- * its errors, which would end the process, or sees that its client stays.
+ * Sends the response to an invalid handshake and closes the socket. Node's HTTP server no longer
+ * manages this socket, so this function must handle its errors, which would otherwise crash the
+ * process, and time out a client that stays connected.
  */
 export function rejectHandshake(
   socket: Duplex,
@@ -69,17 +73,19 @@ export function rejectHandshake(
   const timer = clock.after(closeGraceMs, () => socket.destroy())
   socket.once('close', () => timer.cancel())
   socket.end(response)
-  socket.resume() // what the client still sends is dropped
+  socket.resume() // Discard anything else that the client sends.
 }
 
-/** Answers a good handshake. `head` is what came behind it. */
+/**
+ * Completes a valid handshake. `head` holds the bytes that were received after the request headers.
+ */
 export async function acceptHandshake(
   request: IncomingMessage,
   socket: Duplex,
   head: Buffer,
   options: WebSocketOptions,
 ): Promise<WebSocketConnection> {
-  // Before anything is waited for: an error that nobody hears ends the process.
+  // Add the listener before the first await, because an unhandled socket error crashes the process.
   socket.on('error', options.onFailure)
   const { WebSocketServer } = await import('ws')
   const server = new WebSocketServer({
@@ -98,14 +104,17 @@ export async function acceptHandshake(
 }
 
 export class WebSocketConnection {
-  /** What the client sends, until it closes. One reader only. */
+  /** The messages from the client, until it closes. Only one consumer may read them. */
   readonly messages: MessageQueue
   readonly #webSocket: WebSocket
   readonly #clock: Clock
   readonly #abort = new AbortController()
   #isReaderFull = false
   #isClosing = false
-  /** Answers to pings that wait until the client reads: they must not pile up. */
+  /**
+   * The number of pongs not yet written. Reading pauses while there are any, so that they cannot
+   * accumulate.
+   */
   #pendingPongs = 0
   #closeTimer: Timer | undefined
 
@@ -130,18 +139,24 @@ export class WebSocketConnection {
     })
   }
 
-  /** Aborted once the client cannot be reached, or was told goodbye. */
+  /** Aborts when the connection is lost or `close` is called. */
   get signal(): AbortSignal {
     return this.#abort.signal
   }
 
-  /** Resolves when there is room for more. After the end it does nothing. */
+  /**
+   * Sends a message and resolves when it has been written. It does nothing after the connection has
+   * closed.
+   */
   send(text: string): Promise<void> {
-    // An error is that of the connection, whose end is told by the signal.
+    // A write error means that the connection has ended, which `signal` reports.
     return new Promise((resolve) => this.#webSocket.send(text, () => resolve()))
   }
 
-  /** Says goodbye; the connection ends when the client has answered, or has had time to. */
+  /**
+   * Starts the closing handshake. The connection ends when the client responds, or after
+   * `closeGraceMs`.
+   */
   close(code: number, reason = ''): void {
     if (this.#isClosing) return
     this.#isClosing = true

@@ -1,19 +1,23 @@
-// cluster-version.ts: the version that all members of a cluster can speak. The leader asks every
-// member for its own and lets the log say the smallest. A lone member agrees with itself: nothing
-// is written to its log, so that any etcd can open its directory; only a downgrade is, which
-// somebody has asked for.
+// `VersionMonitor` maintains the cluster version, which is the version that all members support.
+// The leader requests every member's version and writes the lowest one to the Raft log. A single
+// member writes no version, so that any etcd release can open its data directory, unless a user has
+// requested a downgrade.
 //
-// While a downgrade is enabled the agreed version goes one minor version down, to what the members
-// to come can speak; when it is cancelled, up again. Members of the older version that have
-// replaced all others end it themselves, as soon as one of them leads.
+// While a downgrade is enabled, the cluster version drops by one minor version, to that of the
+// members that will replace the current ones. It rises again if the downgrade is cancelled. Once
+// members of the older version have replaced all others, they end the downgrade themselves, as soon
+// as one of them is the leader.
 import type { Clock, Timer } from '../../platform/clock.js'
 import type { Log } from '../../platform/log.js'
 import type { DowngradeRecord, MemberRecord } from '../../storage/schema.js'
 import type { VersionJson } from '../peer/transport.js'
 
-/** As etcd: how often the leader looks. */
+/** How often the leader checks the versions of the members, as in etcd. */
 const checkIntervalMs = 4_000
-/** Taken for agreed while some members never answered: whoever speaks v3 may join. */
+/**
+ * The cluster version that is used while some members have never responded. It allows any v3 member
+ * to join.
+ */
 export const undecidedVersion = '3.0.0'
 
 interface VersionMonitorDeps {
@@ -21,12 +25,15 @@ interface VersionMonitorDeps {
   log: Log
   isLeader(): boolean
   members(): readonly MemberRecord[]
-  /** No newer one is agreed on. */
+  /** The upper limit of the cluster version. */
   maxVersion: string
   agreedVersion(): string | undefined
-  /** Undefined: there never was one. */
+  /** Returns the downgrade state, or undefined if a downgrade was never requested. */
   downgrade(): DowngradeRecord | undefined
-  /** Undefined when the member does not answer; for this member its own. */
+  /**
+   * Returns the version of a member, which may be this one, or undefined if the member does not
+   * respond.
+   */
   fetchVersion(member: MemberRecord): Promise<VersionJson | undefined>
   propose(version: string): Promise<unknown>
 }
@@ -45,7 +52,7 @@ export class VersionMonitor {
     this.#timer.cancel()
   }
 
-  /** Looks now, unless a look is under way. */
+  /** Checks the versions now, unless a check is already running. */
   check(): void {
     const { isLeader, log } = this.#deps
     if (this.#isChecking || !isLeader() || this.#isStableSingleMember()) return
@@ -60,9 +67,10 @@ export class VersionMonitor {
   }
 
   /**
-   * A lone member with which nobody has to agree. Two things leave a version in its log that has to
-   * go up again: a downgrade that was cancelled, and a member that left before it ever answered.
-   * Any other one is that of the etcd whose directory it has, and which may want it back.
+   * Returns true for a single member whose cluster version needs no change. Two cases leave a
+   * version in its log that must be raised again: a cancelled downgrade, and a member that left
+   * before it ever responded. Any other version was written by the etcd that created the data
+   * directory, and is kept so that this etcd can open the directory again.
    */
   #isStableSingleMember(): boolean {
     const { members, maxVersion, agreedVersion, downgrade } = this.#deps
@@ -91,14 +99,14 @@ export class VersionMonitor {
   }
 }
 
-/** What the members should agree on next; undefined: on nothing else than now. */
+/** Returns the next cluster version, or undefined if the version should not change. */
 export function nextClusterVersion({
   agreedVersion,
   lowestMemberVersion,
   downgrade,
 }: {
   agreedVersion: string | undefined
-  /** Of all members; undefined unless all are known. */
+  /** The lowest version of all members, or undefined unless all versions are known. */
   lowestMemberVersion: string | undefined
   downgrade: DowngradeRecord | undefined
 }): string | undefined {
@@ -107,7 +115,8 @@ export function nextClusterVersion({
   if (downgrade?.enabled !== true) {
     return compareVersions(agreedVersion, lowestMemberVersion) < 0 ? lowestMemberVersion : undefined
   }
-  // Once agreed on, it stays: a member of the older version is not one that could go down further.
+  // Once the target version is agreed, it stays: a member of the older version does not cause a
+  // further downgrade.
   const { targetVersion: target } = downgrade
   return target === previousMinorVersion(agreedVersion) &&
     target === previousMinorVersion(lowestMemberVersion)
@@ -115,13 +124,16 @@ export function nextClusterVersion({
     : undefined
 }
 
-/** 3.7.1 → 3.6.0 */
+/** Returns the previous minor version, such as 3.6.0 for 3.7.1. */
 export function previousMinorVersion(version: string): string {
   const [major = 0, minor = 0] = version.split('.').map(Number)
   return `${major}.${minor - 1}.0`
 }
 
-/** Major and minor of the oldest, patch 0; undefined unless all are known. */
+/**
+ * Returns the lowest version with its patch number set to 0, or undefined unless all versions are
+ * known.
+ */
 function lowestMinorVersion(versions: readonly (string | undefined)[]): string | undefined {
   const knownVersions = versions.filter((version) => version !== undefined)
   if (knownVersions.length < versions.length) return undefined
@@ -129,7 +141,10 @@ function lowestMinorVersion(versions: readonly (string | undefined)[]): string |
   return oldest?.replace(/^(\d+\.\d+)\..*$/, '$1.0')
 }
 
-/** By major and minor; the patch does not matter to what members can say to each other. */
+/**
+ * Compares two versions by major and minor number. The patch number does not affect compatibility
+ * between members.
+ */
 export function compareVersions(a: string, b: string): number {
   const [majorA = 0, minorA = 0] = a.split('.').map(Number)
   const [majorB = 0, minorB = 0] = b.split('.').map(Number)

@@ -1,12 +1,13 @@
-// first-start.ts: whether a member without a past is new, or has lost its disk. Both come with an
-// empty directory and the flags of their first day. One that lost it has voted and acknowledged,
-// and must do neither again for the same log: it could elect somebody who lacks what clients were
-// told is kept.
+// This module determines whether a member with an empty data directory is new or has lost its data.
+// Both start with the same flags. A member that lost its data has already voted and acknowledged
+// entries, and must not do so again in the same cluster: it could elect a leader that lacks
+// acknowledged writes.
 //
-// The others know who has started once, because a member publishes its client URLs then. As in etcd
-// they are asked before anything is written. When nobody answers, as when all start together, etcd
-// goes on regardless. Here the member waits: until one of the others vouches for it, it takes no
-// part in elections and writes, which need another member anyway.
+// The peers know which members have started before, because a member publishes its client URLs when
+// it starts. As in etcd, they are queried before anything is written. If no peer responds, as when
+// all members start together, etcd continues regardless. This server waits instead. Until its peers
+// confirm that it is new, it takes no part in elections and writes, which need another member
+// anyway.
 
 import type { Clock, Timer } from '../../platform/clock.js'
 import type { Log } from '../../platform/log.js'
@@ -16,13 +17,22 @@ import { ConfigError } from '../config.js'
 import type { MemoryStorage } from '../raft/storage.js'
 import type { Membership } from './membership.js'
 
-/** The members as this one of the others knows them. @throws when it does not answer */
+/**
+ * Fetches the member list from a peer.
+ * @throws if the peer does not respond
+ */
 export type FetchMembers = (peer: MemberRecord) => Promise<readonly MemberRecord[]>
 
-/** The id under which the others have seen it at work; undefined: too few have answered to tell. */
+/**
+ * Whether a member has run before: `'none'` if it has not, the ID under which its peers know it if
+ * it has, or undefined if too few peers have responded to decide.
+ */
 export type PriorRun = 'none' | { id: bigint } | undefined
 
-/** Asks all at once and waits for all: the only one who knows may be the last to answer. */
+/**
+ * Queries all peers concurrently and waits for all of them, because the only peer that knows this
+ * member may be the last to respond.
+ */
 export async function findPriorRun(
   localMember: MemberRecord,
   members: readonly MemberRecord[],
@@ -37,10 +47,11 @@ export async function findPriorRun(
 }
 
 /**
- * Members of a cluster at work know who has started, if only by its URLs: one that was replaced has
- * another id than on the first day. Who was removed is told so in another way. Where nobody has
- * started, those who answer may have lost their disks, too: so it takes a majority to say that the
- * cluster is new.
+ * Decides from the member lists of the peers whether this member has run before. Members of a
+ * running cluster know which members have started. The match is by ID or by peer URL, because a
+ * member that was replaced has a different ID than it had initially. A removed member learns of its
+ * removal in another way. If no member has started, the responding peers may have lost their data
+ * too, so it takes a majority to conclude that the cluster is new.
  */
 export function inferPriorRun(
   localMember: Pick<MemberRecord, 'id' | 'peerUrls'>,
@@ -58,7 +69,10 @@ export function inferPriorRun(
   return isNew ? 'none' : undefined
 }
 
-/** Its log tells who the members of a new cluster are, and of no election. */
+/**
+ * Returns true if the member has seen no election and no write, so that its log holds only the
+ * initial members of a new cluster.
+ */
 export const hasNeverRun = ({ log, state }: RecoveredHistory): boolean =>
   log.initialState().hardState.term === 1 && state.store.revision === 1
 
@@ -69,7 +83,7 @@ interface RecoveredHistory {
 
 const hasStarted = ({ clientUrls }: MemberRecord): boolean => clientUrls.length > 0
 
-/** Begins with etcd's words. */
+/** Returns the error for a member that has lost its data. The message begins with etcd's text. */
 export function alreadyBootstrappedError(id: bigint): ConfigError {
   return new ConfigError(
     `member ${formatMemberHex(id)} has already been bootstrapped, and its data are gone; remove it ` +
@@ -84,19 +98,22 @@ interface FirstStartDeps {
   fetchMembers: FetchMembers
   clock: Pick<Clock, 'after'>
   log: Log
-  /** Pause before the others are asked again. */
+  /** The delay before the peers are queried again. */
   retryMs: number
-  /** The same when they know of no past: an etcd that has just started may not know yet. */
+  /**
+   * The delay before a second query confirms that this member is new, because an etcd peer that has
+   * just started may not know about it yet.
+   */
   confirmDelayMs: number
-  /** It is new, and may take part. */
+  /** Called when the member is confirmed to be new and may take part in Raft. */
   onNew(): void
   onDataLost(error: ConfigError): void
 }
 
-/** Asks until it is known. */
+/** Queries the peers until it is known whether this member is new or has lost its data. */
 export class FirstStartCheck {
   readonly #deps: FirstStartDeps
-  /** Whether somebody has said so. */
+  /** True once the member is confirmed to be new. */
   isNew = false
   #isQuerying = false
   #isDone = false
@@ -107,7 +124,10 @@ export class FirstStartCheck {
     this.#deps = deps
   }
 
-  /** To be called when the log may have told who the members are. */
+  /**
+   * Starts the check if the members are known. The owner calls this whenever the log may have added
+   * members.
+   */
   attempt(): void {
     if (this.#isQuerying || this.#isDone || this.#deps.membership.size === 0) return
     this.#isQuerying = true
@@ -125,7 +145,8 @@ export class FirstStartCheck {
     const priorRun =
       localMember && (await findPriorRun(localMember, membership.list(), fetchMembers))
     if (this.#isDone) return
-    const isConfirmed = this.#seemsNew || membership.size === 1 // alone, it has nobody to ask again
+    // A single member has no peer to query again.
+    const isConfirmed = this.#seemsNew || membership.size === 1 
     if (priorRun === undefined || (priorRun === 'none' && !isConfirmed)) {
       log.debug('waiting for another member to say that this one is new')
       this.#seemsNew = priorRun === 'none'

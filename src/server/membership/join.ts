@@ -1,6 +1,8 @@
-// join.ts: what a member without a past asks the others before anything is written. To join, it
-// asks those named in --initial-cluster for their list, finds itself in it by its peer URLs, and
-// takes its id and the cluster's from there. Nobody may know it from an earlier life, in any case.
+// This module queries the peers of a member with an empty data directory, before anything is
+// written. To join an existing cluster, the member fetches the member list from the peers in
+// `--initial-cluster`, finds itself by its peer URLs, and takes its ID and the cluster ID from that
+// list. Whether the cluster is new or not, the start fails if a peer reports that this member has
+// run before.
 import { clusterVersion } from '../../protocol/etcd/version.js'
 import type { MemberRecord } from '../../storage/schema.js'
 import { ConfigError, initialClusterMembers, type ServerConfig } from '../config.js'
@@ -15,21 +17,24 @@ import type { VersionJson } from '../peer/transport.js'
 import { compareVersions } from './cluster-version.js'
 import { alreadyBootstrappedError, findPriorRun } from './first-start.js'
 
-/** How long one member may take to answer. */
+/** How long one peer may take to respond. */
 const peerRequestTimeoutMs = 10_000
-/** The same when the start does not depend on it, as in etcd. */
+/** The shorter timeout for the prior-run check, which the start does not depend on, as in etcd. */
 const priorRunTimeoutMs = 1_000
-/** The oldest cluster that a member of this version can serve in. */
+/** The oldest cluster version that this server can join. */
 const oldestClusterVersion = '3.0.0'
 
-/** A member that others have been told of, and the cluster they told it to join. */
+/** The IDs of a member that was added to an existing cluster, and the members of that cluster. */
 export interface JoinResult {
   memberId: bigint
   clusterId: bigint
   members: readonly MemberRecord[]
 }
 
-/** Undefined: the cluster is a new one. @throws ConfigError also if this member was seen before */
+/**
+ * Looks this member up in the existing cluster, or returns undefined if the cluster is new.
+ * @throws ConfigError if the member cannot join or has run before
+ */
 export async function joinCluster(
   config: ServerConfig,
   tls: PeerTlsSource | undefined,
@@ -68,7 +73,10 @@ async function rejectIfRanBefore(
   if (typeof priorRun === 'object') throw alreadyBootstrappedError(priorRun.id)
 }
 
-/** As this member knows them. @throws when it does not answer */
+/**
+ * Fetches the member list from the peer at `peerUrls`.
+ * @throws if the peer does not respond
+ */
 export async function fetchPeerMembers(
   peerUrls: readonly string[],
   options: Partial<PeerRequestOptions>,
@@ -86,7 +94,10 @@ async function fetchClusterInfo(urls: readonly string[], options: PeerRequestOpt
   }
 }
 
-/** Every member of the list must be one of ours, by its URLs; the one with our name is us. */
+/**
+ * Matches every remote member to a configured one by its peer URLs, and returns the remote member
+ * that is configured under `name`.
+ */
 function matchLocalMember(
   configuredMembers: readonly MemberRecord[],
   remoteMembers: readonly MemberRecord[],
@@ -113,8 +124,9 @@ function matchLocalMember(
 }
 
 /**
- * At least one must answer, and nobody's cluster may be newer than we are. One that is being
- * downgraded takes only members of the version that it goes down to.
+ * Checks that this server is compatible with the cluster. At least one peer must respond, and none
+ * may report a cluster version newer than this server's. A cluster that is being downgraded accepts
+ * only members of the target version.
  */
 async function checkVersions(
   peers: readonly MemberRecord[],

@@ -1,4 +1,5 @@
-// published.ts: what the log says of members that have told their names and client URLs.
+// This module applies the log entries in which members publish their attributes (name and client
+// URLs), in both the v2 and the v3 format.
 import { parseJson } from '../../protocol/etcd/exact-json.js'
 import { type Entry, EntryType } from '../../protocol/etcd/gen/raft.js'
 import { InternalRaftRequest } from '../../protocol/etcd/gen/raft_internal.js'
@@ -7,7 +8,7 @@ import { type MemberRecord, parseMemberHex } from '../../storage/schema.js'
 import { clusterVersionPath, decodeV2Request } from '../../storage/v2-request.js'
 import { Membership } from './membership.js'
 
-/** Takes note of who published something, if the request is of that kind. */
+/** Records the attributes of a member if `request` publishes them, and otherwise does nothing. */
 export function applyMemberAttributes(
   { cluster_member_attr_set: attrSet }: InternalRaftRequest,
   membership: Membership,
@@ -18,8 +19,9 @@ export function applyMemberAttributes(
 }
 
 /**
- * The members, with what they have published according to entries that are not applied yet. After a
- * restart nobody has said how far the log counts; but whoever published something was there.
+ * Returns the members, including the attributes that they published in entries that are not applied
+ * yet. After a restart the commit index is not known yet, but any member that published something
+ * has evidently started.
  */
 export function membersWithUnappliedAttributes(
   current: Membership,
@@ -37,7 +39,10 @@ export function membersWithUnappliedAttributes(
   return preview.list()
 }
 
-/** Members and version are below /0 of the v2 store; all else is data of the v2 API. */
+/**
+ * Applies a v2 request that sets member attributes or the cluster version, both of which are under
+ * /0 in the v2 store. Any other path is v2 user data and is ignored.
+ */
 export function applyV2Request({ Method, Path, Val }: Request, membership: Membership): void {
   if (Method !== 'PUT') return
   if (Path === clusterVersionPath) membership.agreedVersion = Val

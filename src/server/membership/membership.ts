@@ -1,6 +1,7 @@
-// membership.ts: who belongs to the cluster. Changes come out of the log, one at a time, and every
-// member applies the same checks to the same state, so all agree on which changes took effect.
-// A removed id is remembered for ever: its owner may be alive and must not come back by accident.
+// `Membership` holds the members of the cluster. Changes arrive from the Raft log one at a time,
+// and every member applies the same checks to the same state, so all agree on which changes took
+// effect. The ID of a removed member is remembered forever, because that member may still be
+// running and must not rejoin by accident.
 
 import type { LogFields } from '../../platform/log.js'
 import { type ConfChange, ConfChangeType, ConfState } from '../../protocol/etcd/gen/raft.js'
@@ -17,13 +18,16 @@ import { compareVersions } from './cluster-version.js'
 export class Membership {
   readonly clusterId: bigint
   /**
-   * Learners at a time: each costs the leader a stream of appends. All members have to have the
-   * same limit, or they disagree on which changes took effect.
+   * The maximum number of learners, each of which costs the leader a stream of appends. All members
+   * must have the same limit, or they would disagree on which changes took effect.
    */
   readonly learnersMax: number
   readonly #members = new Map<bigint, MemberRecord>()
   readonly #removed = new Set<bigint>()
-  /** Version that all members have agreed on through the log; undefined: none written there. */
+  /**
+   * The cluster version that the members have agreed on through the log, or undefined if none was
+   * written.
+   */
   agreedVersion: string | undefined
   #downgrade: DowngradeRecord | undefined
   #onDowngrade: () => void = () => {}
@@ -33,7 +37,7 @@ export class Membership {
     this.learnersMax = learnersMax
   }
 
-  /** Takes what a checkpoint holds. */
+  /** Replaces the members and the removed IDs, for example with those from a checkpoint. */
   restore(members: Iterable<MemberRecord>, removed: Iterable<bigint>): void {
     this.#members.clear()
     this.#removed.clear()
@@ -49,7 +53,7 @@ export class Membership {
     return [...this.#members.values()].filter((member) => member.isLearner).length
   }
 
-  /** Undefined: nobody ever asked for one. */
+  /** The downgrade state, or undefined if a downgrade was never requested. */
   get downgrade(): DowngradeRecord | undefined {
     return this.#downgrade
   }
@@ -59,21 +63,21 @@ export class Membership {
     this.#onDowngrade()
   }
 
-  /** Called when a downgrade was enabled or cancelled. */
+  /** Sets the listener that is called when a downgrade is enabled or cancelled. */
   onDowngrade(listener: () => void): void {
     this.#onDowngrade = listener
   }
 
   /**
-   * The version that this member's files are said to be for. From 3.6 on etcd brings its files to
-   * what the cluster has agreed on, down to 3.5; ours are the same for all.
+   * The storage version that this member reports. Since 3.6, etcd migrates its files to the cluster
+   * version, down to 3.5. The files of this server are the same for all versions.
    */
   get storageVersion(): string {
     const agreed = this.agreedVersion
     return agreed !== undefined && compareVersions(agreed, '3.5.0') >= 0 ? agreed : clusterVersion
   }
 
-  /** By ascending id. */
+  /** Returns the members in ascending order of ID. */
   list(): MemberRecord[] {
     return [...this.#members.values()].sort((a, b) => (a.id < b.id ? -1 : 1))
   }
@@ -90,7 +94,7 @@ export class Membership {
     return this.#removed.has(id)
   }
 
-  /** Voters and learners as a snapshot names them. */
+  /** Returns the voters and learners in the form that a Raft snapshot stores. */
   confState(): ConfState {
     const ids = (isLearner: boolean) =>
       this.list()
@@ -99,16 +103,16 @@ export class Membership {
     return ConfState.fromPartial({ voters: ids(false), learners: ids(true) })
   }
 
-  /** A member says what it is called and where its clients find it. */
+  /** Records the name and the client URLs that a member has published. */
   publish(id: bigint, attributes: { name: string; clientUrls: readonly string[] }): void {
     const member = this.#members.get(id)
     if (member !== undefined) this.#members.set(id, { ...member, ...attributes })
   }
 
   /**
-   * Refuses a change that has no effect on this state.
+   * Rejects a change that is not valid for the current membership.
    * @throws EtcdError memberNotFound, memberExists, peerUrlExists, memberNotLearner,
-   *   tooManyLearners
+   * tooManyLearners
    */
   check(change: ConfChange): void {
     const id = change.node_id
@@ -138,7 +142,7 @@ export class Membership {
     }
   }
 
-  /** Takes a checked change into effect. */
+  /** Applies a change that has passed `check`. */
   apply(change: ConfChange): void {
     const id = change.node_id
     const existingMember = this.#members.get(id)
@@ -165,7 +169,10 @@ export class Membership {
   }
 }
 
-/** The member that a change describes. Its id must be the change's: a mismatch is corruption. */
+/**
+ * Decodes the member in the context of a change. Its ID must equal the change's `node_id`, and a
+ * mismatch indicates corruption.
+ */
 function decodeChangedMember(
   change: ConfChange,
 ): (MemberRecord & { promote: boolean }) | undefined {
@@ -177,7 +184,7 @@ function decodeChangedMember(
   return member
 }
 
-/** The log line for a change that took effect at this member, in the words of etcd. */
+/** Returns etcd's log line for a membership change that took effect on this member. */
 export function confChangeLogLine(
   change: ConfChange,
   localIds: { clusterId: bigint; memberId: bigint },

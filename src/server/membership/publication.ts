@@ -1,8 +1,8 @@
-// publication.ts: how a member becomes ready: it tells the others who it is, and hears it back out
-// of the log. A lone member is its own witness. In a cluster the request may get lost, with a
-// leader that dies or a connection that breaks, and nothing else needs to happen before the next
-// attempt: it is made again by the clock until it is heard. A lone member that gets company tells
-// it, too.
+// `Publication` makes a member ready. The member publishes its name and client URLs through the
+// Raft log, and is ready when it has applied that entry. A single member records them locally
+// instead, and publishes them once another member joins. The proposal can be lost when a leader
+// dies or a connection breaks, and no other event may follow, so it is retried on a timer until it
+// is applied.
 
 import type { Clock } from '../../platform/clock.js'
 import type { Log } from '../../platform/log.js'
@@ -27,7 +27,7 @@ interface PublicationDeps {
   name: string
   membership: Membership
   proposer: Pick<Proposer, 'propose' | 'proposeV2'>
-  /** Versions of the other members, as far as they answer. */
+  /** Fetches the versions of the peers. An element is undefined if that peer does not respond. */
   fetchVersions(): Promise<readonly (string | undefined)[]>
   clock: Pick<Clock, 'after'>
   log: Log
@@ -40,7 +40,7 @@ export class Publication {
   readonly ready: Promise<void>
   readonly #deps: PublicationDeps
   isReady = false
-  /** The others know, or are being told. */
+  /** True if the attributes have been published through the log, or are being published. */
   #isPublishStarted = false
   #becomeReady: () => void = () => {}
 
@@ -54,7 +54,10 @@ export class Publication {
     })
   }
 
-  /** To be called when this member knows its leader; does nothing while there is nothing to do. */
+  /**
+   * Publishes this member if that is still necessary. The owner calls this whenever the member
+   * knows its leader.
+   */
   attempt(clientUrls: readonly string[]): void {
     const { memberId: id, name, membership } = this.#deps
     if (membership.size === 1) {
@@ -63,7 +66,7 @@ export class Publication {
       this.#onPublished(clientUrls)
       return
     }
-    // Others must agree first on the form that it has in the log.
+    // The format of the log entry depends on the cluster version, so that must be agreed first.
     const { agreedVersion } = membership
     if (this.#isPublishStarted || agreedVersion === undefined) return
     this.#isPublishStarted = true
@@ -99,17 +102,22 @@ export class Publication {
   }
 }
 
-// What members publish goes through the log, in the form that the version of the cluster reads:
+// Members publish through the log in the format that the cluster version requires:
 //
 //     up to 3.5   a request of the v2 API: PUT /0/members/ID/attributes, PUT /0/version
 //     from 3.6    fields 1301 and 1300 of InternalRaftRequest
 //
-// A leader of etcd writes 3.0 for a start, until it has heard from every member. That says nothing
-// about the members, of which those from 3.7 on end when they read the old form: so they are asked.
+// An etcd leader initially writes version 3.0, until every member has responded. That value does
+// not reflect the members' versions, and members from 3.7 on crash when they read the old format.
+// In that case the versions are requested from the members directly.
 
-/** From here on members read the fields of their own, and 3.7 reads nothing else. */
+/**
+ * The first version that uses the dedicated fields of InternalRaftRequest. Version 3.7 accepts
+ * nothing else.
+ */
 const firstVersionWithV3Fields = '3.6.0'
 
+/** Proposes a member's name and client URLs, in the format that `agreedVersion` requires. */
 export async function publishAttributes(
   proposer: Pick<Proposer, 'propose' | 'proposeV2'>,
   { id, name, clientUrls }: Pick<MemberRecord, 'id' | 'name' | 'clientUrls'>,
@@ -139,7 +147,7 @@ async function publishVersion(proposer: Pick<Proposer, 'propose' | 'proposeV2'>,
 const isDecided = (agreedVersion: string): boolean =>
   compareVersions(agreedVersion, undecidedVersion) > 0
 
-/** The version whose form is read by all members that said theirs. */
+/** Returns the lowest known version, whose format all members that responded can read. */
 function oldestVersion(versions: readonly (string | undefined)[]): string {
   const knownVersions = versions.filter((version) => version !== undefined)
   return knownVersions.sort(compareVersions)[0] ?? undecidedVersion
@@ -154,18 +162,20 @@ interface VersionDeps {
   node: Node
   proposer: Proposer
   peerRequestOptions: Partial<PeerRequestOptions>
-  /** How long a member may take to say its version. */
+  /** How long a member may take to report its version. */
   requestTimeoutMs: number
   clock: Clock
   log: Log
-  /** The version that all would agree on if nobody held them back. */
+  /** The cluster version that would be agreed if no member were older. */
   maxVersion: string
 }
 
-/** How long others may take when this member waits for them before it serves. */
+/** How long peers may take to report their versions while this member waits to start serving. */
 const peerVersionTimeoutMs = 2_000
 
-/** What the other members say of themselves, undefined for those that do not answer. */
+/**
+ * Fetches the server version of each peer. An element is undefined if that peer does not respond.
+ */
 export function fetchPeerVersions({
   memberId,
   membership,
@@ -180,6 +190,10 @@ export function fetchPeerVersions({
   return Promise.all(requests.map(async (request) => (await request)?.etcdserver))
 }
 
+/**
+ * Creates the `VersionMonitor` of a member, and makes it check again whenever the downgrade state
+ * changes.
+ */
 export function newVersionMonitor(deps: VersionDeps): VersionMonitor {
   const { memberId, membership, node, proposer, peerRequestOptions, requestTimeoutMs } = deps
   const localVersion = {

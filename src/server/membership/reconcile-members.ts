@@ -1,8 +1,9 @@
-// settled-members.ts: who the members are, where the database says otherwise than the log. A
-// restore by etcd 3.4 leaves the members of the old cluster in the database: 3.4 itself never reads
-// them there, but takes what the newest .snap file and the log after it say. Raft is told by those
-// too, here as in every etcd up to 3.6, so they decide, and the database only adds what it knows.
-// The version of the cluster, too, is missing from a database of etcd 3.4.
+// This module determines the membership when the database disagrees with the Raft log. A restore by
+// etcd 3.4 leaves the members of the old cluster in the database, because 3.4 never reads them
+// there and uses the newest .snap file and the log after it. Raft gets its configuration from the
+// same sources, here as in every etcd up to 3.6. Those sources therefore decide who the members
+// are, and the database only adds details. The cluster version, which a 3.4 database lacks, is also
+// taken from them.
 import { ConfChange, type Entry, EntryType } from '../../protocol/etcd/gen/raft.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import type { MemberRecord } from '../../storage/schema.js'
@@ -12,14 +13,17 @@ import { Membership } from './membership.js'
 
 const emptyBuffer = Buffer.alloc(0)
 
-/** `applied` are the entries behind the .snap file that have had their effect on the database. */
+/**
+ * Corrects `membership` from the .snap file and the log. `applied` holds the entries after the
+ * .snap file that the database already reflects.
+ */
 export function reconcileMembers(
   membership: Membership,
   snap: SnapFile | undefined,
   applied: readonly Entry[],
 ): void {
   membership.agreedVersion ??= findClusterVersion(snap, applied)
-  // Without a .snap file the log tells of every member, and nobody has restored anything.
+  // Without a .snap file, the log contains every member and no restore has taken place.
   if (snap === undefined || snap.confState.voters.length === 0) return
   const members = snapshotMembers(membership, snap)
   const reconciled = new Membership(membership.clusterId, membership)
@@ -35,8 +39,8 @@ export function reconcileMembers(
 }
 
 /**
- * The membership as it was at the .snap file, where raft begins to hand out entries again: what was
- * refused then must be refused again before raft hears of it.
+ * Returns the membership at the index of the .snap file, from which Raft replays entries. A change
+ * that was rejected at that time must be rejected again before it reaches Raft.
  */
 export function membershipAtSnapshot(snap: SnapFile | undefined, current: Membership): Membership {
   const snapshotMembership = new Membership(current.clusterId, current)
@@ -57,7 +61,10 @@ function findClusterVersion(
   return versionEntry?.Data ? decodeV2Request(versionEntry.Data)?.Val : snap?.tree.version
 }
 
-/** What was refused when it was applied is refused again: the state is the same. */
+/**
+ * Replays a change. One that was rejected when it was first applied is rejected again, because the
+ * state is the same.
+ */
 function replayConfChange(reconciled: Membership, change: ConfChange): void {
   try {
     reconciled.check(change)

@@ -1,7 +1,7 @@
-// reconfigure.ts: changes of the membership that a client asks for. Before a change goes into the
-// log it must leave a cluster that can still decide: enough members that have started, and enough
-// that this one has been in touch with for a while. What the change itself requires is checked
-// again when it is applied (membership.ts), where all members see the same state.
+// `Reconfigurer` validates and proposes the membership changes that clients request. A change is
+// proposed only if the cluster keeps a quorum: enough members must have started, and enough must
+// have been connected to this member for a while. `Membership.check` validates the change itself
+// again when it is applied, where all members see the same state.
 
 import type { Clock } from '../../platform/clock.js'
 import { ConfChangeType } from '../../protocol/etcd/gen/raft.js'
@@ -15,9 +15,9 @@ import type { PeerTransport } from '../peer/transport.js'
 import type { Proposer } from '../proposer.js'
 import type { Membership } from './membership.js'
 
-/** As etcd: how long a connection must have lasted to count. */
+/** How long a peer must have been connected to count as healthy, as in etcd. */
 const healthIntervalMs = 5_000
-/** Part of the leader's log that a learner must have to become a voter. */
+/** The fraction of the leader's log that a learner must have before it can be promoted. */
 const promotionMatchRatio = 0.9
 
 interface ReconfigurerDeps {
@@ -25,15 +25,18 @@ interface ReconfigurerDeps {
   membership: Membership
   node: Node
   proposer: Proposer
-  /** Undefined for a member that no other can reach. */
+  /** Undefined for a member without a peer network. */
   transport: PeerTransport | undefined
   clock: Clock
   peerRequestOptions: Partial<PeerRequestOptions>
-  /** False: changes are proposed although they may cost the majority, for emergencies. */
+  /**
+   * If false, changes are proposed even if they may cause a loss of quorum. This is meant for
+   * emergencies.
+   */
   isStrict: boolean
 }
 
-/** For whom: a change is not proposed any more when they have gone. */
+/** The caller of a change. A change is no longer proposed once its caller has cancelled. */
 type Caller = ProposalConditions['caller']
 
 export class Reconfigurer {
@@ -43,7 +46,10 @@ export class Reconfigurer {
     this.#deps = deps
   }
 
-  /** @returns the new member and all members after the change. @throws EtcdError */
+  /**
+   * Adds a member, and returns it together with all members after the change.
+   * @throws EtcdError
+   */
   async add(
     urls: readonly string[],
     isLearner: boolean,
@@ -66,7 +72,10 @@ export class Reconfigurer {
     return { member, members: await this.#propose(change, caller) }
   }
 
-  /** @throws EtcdError */
+  /**
+   * Removes a member, and returns the remaining members.
+   * @throws EtcdError
+   */
   async remove(id: bigint, caller?: Caller): Promise<MemberRecord[]> {
     const { membership, isStrict } = this.#deps
     const change = { type: ConfChangeType.ConfChangeRemoveNode, node_id: id }
@@ -75,7 +84,10 @@ export class Reconfigurer {
     return this.#propose(change, caller)
   }
 
-  /** Checks the URLs, which etcd leaves to its clients. @throws EtcdError */
+  /**
+   * Changes the peer URLs of a member. It validates the URLs, which etcd leaves to its clients.
+   * @throws EtcdError
+   */
   async update(id: bigint, urls: readonly string[], caller?: Caller): Promise<MemberRecord[]> {
     const { membership } = this.#deps
     const peerUrls = normalizePeerUrls(urls)
@@ -86,7 +98,11 @@ export class Reconfigurer {
     return this.#propose(change, caller)
   }
 
-  /** Only the leader knows how far a learner is; others ask it. @throws EtcdError */
+  /**
+   * Promotes a learner. Only the leader knows the learner's progress, so other members forward the
+   * request to it.
+   * @throws EtcdError
+   */
   async promote(id: bigint, caller?: Caller): Promise<MemberRecord[]> {
     const { membership, node, memberId, isStrict } = this.#deps
     if (node.leader !== memberId) return this.#forwardPromotion(id)
@@ -131,7 +147,10 @@ export class Reconfigurer {
     if (learnerMatch < leaderMatch * promotionMatchRatio) throw new EtcdError('learnerNotReady')
   }
 
-  /** The first member may bring in a second, although one of two is no majority. */
+  /**
+   * Checks that the started voters are a quorum after a voter is added. A single member may add a
+   * second one, although one of two is not a quorum.
+   */
   #checkStartedQuorumForAdd(): void {
     const { started, voters } = this.#countStarted(this.#voters())
     if (started === 1 && voters === 1) return
@@ -145,8 +164,9 @@ export class Reconfigurer {
   }
 
   /**
-   * A voter that cannot be reached may always go. One that is there, however short a time, counts
-   * among those who decide, so after a start nobody who runs may go for a while.
+   * Checks that a quorum remains after the voter `id` is removed. An unreachable voter can be
+   * removed without the connection check. A connected voter counts as active however briefly it has
+   * been connected, so no running voter can be removed for a while after a start.
    */
   #checkQuorumForRemove(id: bigint): void {
     const { memberId, transport } = this.#deps

@@ -1,4 +1,5 @@
-// calls.ts: what calls come in and how they end, counted around every handler.
+// `CallMetrics` wraps every gRPC handler to count and time calls, messages and their outcomes for
+// Prometheus.
 
 import type { Clock } from '../../platform/clock.js'
 import { methods as schemas } from '../../protocol/etcd/gen/schema.js'
@@ -28,13 +29,17 @@ interface MethodMetrics {
   received: number
   sent: number
   succeeded: number
-  /** By the name of their status. */
+  /** The number of failed calls by gRPC status name. */
   readonly failed: Map<string, number>
-  /** With --metrics=extensive. */
+  /** The call durations, recorded only with --metrics=extensive. */
   readonly seconds: Histogram | undefined
-  /** Of a method whose calls are requests to the store or the log. */
+  /**
+   * The request type and durations, for methods that make a request to the store or the Raft log.
+   */
   readonly request: { type: string; success: Histogram; failure: Histogram } | undefined
-  /** Of a method that has a family of its own, with longer steps. */
+  /**
+   * The call durations, for long-running methods that have their own metric with larger buckets.
+   */
   readonly longSeconds: Histogram | undefined
 }
 
@@ -43,7 +48,7 @@ export class CallMetrics {
   readonly #slowRequests: Pick<SlowRequests, 'callThresholdMs' | 'onCall'>
   readonly #isExtensive: boolean
   readonly #byPath = new Map<string, MethodMetrics>()
-  /** By version, in the order in which they came. */
+  /** The call counts by client API version, in order of first appearance. */
   readonly #callsByVersion = {
     unary: new Map<string, Counter>(),
     stream: new Map<string, Counter>(),
@@ -71,6 +76,7 @@ export class CallMetrics {
     }
   }
 
+  /** Returns a handler that calls `handler` and records metrics for the method at `path`. */
   instrument(path: string, handler: Handler): Handler {
     const method = newMethodMetrics(path, { isExtensive: this.#isExtensive })
     this.#byPath.set(path, method)
@@ -164,7 +170,7 @@ export class CallMetrics {
     return this.#clock.now()
   }
 
-  /** The milliseconds that the call took. */
+  /** Records the end of a call and returns its duration in milliseconds. */
   #recordEnd(method: MethodMetrics, startedMs: number, code: string): number {
     if (code === 'OK') method.succeeded++
     else method.failed.set(code, (method.failed.get(code) ?? 0) + 1)
@@ -215,7 +221,7 @@ export class CallMetrics {
     }
   }
 
-  /** What methods say about the store and its leases. */
+  /** Registers the store and lease metrics that are derived from call counts. */
   #registerStore(metrics: MetricsRegistry): void {
     const successCount = (...paths: string[]) => this.#successes(paths)
     metrics.register({
@@ -251,7 +257,10 @@ export class CallMetrics {
   }
 }
 
-/** Methods that may take long, and how many steps etcd has for them, the first one of 10 ms. */
+/**
+ * The long-running methods, each with its metric name and etcd's number of buckets, which start at
+ * 10 ms.
+ */
 const longMethods: Readonly<Record<string, { name: HistogramName; bucketCount: number }>> = {
   '/etcdserverpb.Maintenance/Hash': {
     name: 'etcd_mvcc_hash_duration_seconds',
@@ -296,7 +305,10 @@ const newRequestTimes = (type: string) => {
   return { type, success: new Histogram(diskBuckets), failure: new Histogram(diskBuckets) }
 }
 
-/** What never happened has a zero, so that a rate sees the first time. */
+/**
+ * Returns a sample for every status, including those with a count of zero, so that rate() detects
+ * the first occurrence.
+ */
 function handledSamples({ labels, succeeded, failed }: MethodMetrics): Sample[] {
   const countOf = (code: string) => (code === 'OK' ? succeeded : (failed.get(code) ?? 0))
   return statusNames.map((grpc_code) => [{ grpc_code, ...labels }, countOf(grpc_code)])
@@ -320,7 +332,10 @@ const requestTypes: Readonly<Record<string, string>> = {
   '/etcdserverpb.Auth/Authenticate': 'Authenticate',
 }
 
-/** etcd's name for the request behind a method; undefined: it asks neither store nor log. */
+/**
+ * Returns etcd's name for a method's request type, or undefined if the method uses neither the
+ * store nor the Raft log.
+ */
 function requestType(path: string): string | undefined {
   const [, name = ''] =
     /^\/etcdserverpb\.Auth\/(?:Auth)?(Enable|Disable|User.*|Role.*)$/.exec(path) ?? []

@@ -1,5 +1,5 @@
-// families.ts: every family of figures that a member shows to Prometheus: its name, which is
-// etcd's, as dashboards and alerts ask for those, and what it says, by type.
+// This module lists every Prometheus metric family that a member exposes, with its help text,
+// grouped by type. The names are etcd's, because dashboards and alerts depend on them.
 
 export const families = {
   counter: {

@@ -1,5 +1,6 @@
-// figures.ts: what a member counts and times where it happens; member.ts shows it to
-// Prometheus. Nothing is decided by these figures, and applying takes no other notice of the clock.
+// `MemberStats` holds the counters and histograms that a member updates as it works;
+// `registerMemberMetrics` exposes them to Prometheus. They never influence behavior, and they are
+// the only use of the clock while entries are applied.
 
 import type { Clock } from '../../platform/clock.js'
 import type { Log } from '../../platform/log.js'
@@ -9,32 +10,35 @@ import { formatMemberHex } from '../../storage/schema.js'
 import type { Platform } from '../platform.js'
 import { Counter, exponentialBuckets, Histogram } from './registry.js'
 
-/** Steps in seconds that etcd has for what touches the disk. */
+/** etcd's histogram buckets for disk operations, in seconds. */
 export const diskBuckets = exponentialBuckets(0.001, 14)
 
 export class MemberStats {
   readonly #clock: Clock
   #lastApplyMs = 0
-  /** By the name of the operation, each with those that succeeded and those that were refused. */
+  /** The apply durations by operation name, separately for successful and failed operations. */
   readonly applies = new Map<string, { success: Histogram; failure: Histogram }>()
   readonly lateHeartbeats: LateHeartbeatDetector
   readonly slowApplies = new Counter()
   readonly leasesGranted = new Counter()
   readonly leasesRevoked = new Counter()
-  /** Of those that were revoked because their time was over, by this member as the leader. */
+  /** The number of leases that this member, as the leader, revoked because they had expired. */
   readonly leasesExpired = new Counter()
   readonly leaseTtlSeconds = new Histogram(exponentialBuckets(1, 24))
   readonly watchEvents = new Counter()
-  /** The database was written anew and is on disk: what stands for a commit here. */
+  /**
+   * The durations of writing the whole database to disk, which is the equivalent of etcd's backend
+   * commit.
+   */
   readonly databaseSaves = new Histogram(diskBuckets)
   readonly snapFileSaves = new Histogram(diskBuckets)
-  /** Databases that a leader sent. */
+  /** The durations of receiving a database from a leader. */
   readonly databasesReceived = new Histogram(exponentialBuckets(0.1, 10))
   snapshotsBeingApplied = 0
   readonly compactedRecords = new Counter()
   readonly compactionMs = new Histogram(exponentialBuckets(100, 14))
   readonly compactionSliceMs = new Histogram(exponentialBuckets(1, 13))
-  /** Since 1970; 0 before the first compaction of this process. */
+  /** The Unix time of the last compaction, or 0 if this process has not compacted yet. */
   lastCompactionSeconds = 0
 
   constructor(platform: Pick<Platform, 'clock' | 'log'>, heartbeatIntervalMs: number) {
@@ -42,12 +46,18 @@ export class MemberStats {
     this.lateHeartbeats = new LateHeartbeatDetector(platform, heartbeatIntervalMs)
   }
 
-  /** Entries are applied from now on; each applied() tells of the time since the last. */
+  /**
+   * Starts the timer for a batch of entries. Each call to `recordApply` measures the time since the
+   * previous one.
+   */
   startApplying(): void {
     this.#lastApplyMs = this.#clock.now()
   }
 
-  /** The milliseconds since then. */
+  /**
+   * Records an applied operation. Returns the milliseconds since the previous one, or since
+   * `startApplying`.
+   */
   recordApply(operation: string, isSuccess: boolean): number {
     const nowMs = this.#clock.now()
     const elapsedMs = nowMs - this.#lastApplyMs
@@ -66,7 +76,7 @@ export class MemberStats {
     this.leaseTtlSeconds.observe(ttlSeconds)
   }
 
-  /** Seconds that `work` takes, whether it succeeds or not. */
+  /** Runs `work` and records its duration in seconds in `histogram`, whether or not it succeeds. */
   async timed<T>(histogram: Histogram, work: () => Promise<T>): Promise<T> {
     const startedMs = this.#clock.now()
     try {
@@ -80,8 +90,8 @@ export class MemberStats {
 const applyBuckets = exponentialBuckets(0.0001, 20)
 
 /**
- * Whether a leader's heartbeats leave in time. One that is late means that this member was busy
- * with something else, a slow disk as a rule, and that others may soon vote.
+ * Detects, counts and logs heartbeats that a leader sends late. A late heartbeat means that this
+ * member was busy, usually with a slow disk, and that the others may soon start an election.
  */
 export class LateHeartbeatDetector {
   readonly #clock: Clock
@@ -90,7 +100,9 @@ export class LateHeartbeatDetector {
   readonly #lastSentMs = new Map<bigint, number>()
   count = 0
 
-  /** As etcd: more than two intervals after the last one is late. */
+  /**
+   * As in etcd, a heartbeat is late if it is sent more than two intervals after the previous one.
+   */
   constructor({ clock, log }: Pick<Platform, 'clock' | 'log'>, heartbeatIntervalMs: number) {
     this.#clock = clock
     this.#log = log
@@ -117,7 +129,10 @@ export class LateHeartbeatDetector {
     })
   }
 
-  /** Another leader: a silence between two terms is none. */
+  /**
+   * Resets the timers when the leader changes, so that the gap between two terms does not count as
+   * a delay.
+   */
   onLeader(): void {
     this.#lastSentMs.clear()
   }

@@ -1,5 +1,6 @@
-// member.ts: the figures that a member can tell when it is asked: its place in the cluster,
-// its log, its store, its process. What is counted as it happens stands where it happens.
+// This module registers the Prometheus metrics for a member's cluster role, log, store and process.
+// Each value is read when the metrics are scraped; event counters are updated where the events
+// occur.
 
 import { readdirSync, readFileSync } from 'node:fs'
 import { AlarmType } from '../../protocol/etcd/gen/rpc.js'
@@ -48,7 +49,7 @@ function registerServer(metrics: MetricsRegistry, deps: ServiceDeps): void {
   })
 }
 
-/** Gates of etcd that stand for something here. */
+/** The etcd feature gates that have an equivalent here, mapped to their `ServerConfig` settings. */
 const featureGates = {
   CompactHashCheck: 'compactHashCheck',
   InitialCorruptCheck: 'initialCorruptCheck',
@@ -56,10 +57,10 @@ const featureGates = {
   LeaseCheckpointPersist: 'leaseCheckpointPersist',
 } as const
 
-/** 3.7.0 → 3.7 */
+/** Shortens a version such as 3.7.0 to 3.7. */
 const minorVersion = (version: string): string => version.replace(/^(\d+\.\d+)\..*$/, '$1')
 
-/** What goes wrong between members, and who they are. */
+/** Registers the metrics for failed or slow read indexes, late heartbeats and known peers. */
 function registerClusterHealth(metrics: MetricsRegistry, deps: ServiceDeps): void {
   const { node, membership, memberId, stats } = deps
   metrics.register({
@@ -143,7 +144,10 @@ function registerProcess(metrics: MetricsRegistry, { clock }: ServiceDeps): void
   })
 }
 
-/** A system that cannot tell has no sample. */
+/**
+ * Turns `readValue` into a collector that yields no sample if the value is unavailable on this
+ * system.
+ */
 function optionalSample(readValue: () => number | undefined): () => Iterable<Sample> {
   return () => {
     const value = readValue()
@@ -164,7 +168,10 @@ function virtualBytes(): number | undefined {
   return kib === undefined ? undefined : Number(kib) * 1024
 }
 
-/** Of the network namespace: a line of names, and below it one of values. */
+/**
+ * Returns a reader for the bytes received or sent in this network namespace. The file has a line of
+ * names followed by a line of values.
+ */
 function networkBytesReader(direction: 'In' | 'Out'): () => number | undefined {
   return () => {
     const [names = [], values = []] = readProcFile('net/netstat')
@@ -176,14 +183,16 @@ function networkBytesReader(direction: 'In' | 'Out'): () => number | undefined {
   }
 }
 
-/** As Go has it, a process without a limit has the largest that 64 bits can say. */
+/**
+ * Returns the address space limit. As in Go, "unlimited" is reported as the largest 64-bit value.
+ */
 function virtualBytesMax(): number | undefined {
   const [, softLimit] = /^Max address space\s+(\S+)/m.exec(readProcFile('limits')) ?? []
   if (softLimit === undefined) return undefined
   return softLimit === 'unlimited' ? 2 ** 64 : Number(softLimit)
 }
 
-/** Of this process; empty where there is no such file. */
+/** Reads a file in /proc/self. Returns '' if it cannot be read. */
 function readProcFile(name: string): string {
   try {
     return readFileSync(`/proc/self/${name}`, 'utf8')

@@ -1,5 +1,5 @@
-// peers.ts: the traffic between members under the names that etcd has for it. A peer of
-// which nothing was heard or told yet has no samples.
+// This module exposes the traffic between members under etcd's Prometheus metric names. A peer has
+// no samples until the transport has created its counters.
 import { formatMemberHex } from '../../storage/schema.js'
 import type { PeerMetrics, PeerTraffic, SnapshotMetrics } from '../peer/traffic.js'
 import type { Histogram, MetricsRegistry, Sample } from './registry.js'
@@ -41,7 +41,7 @@ function registerSnapshots(
   traffic: PeerTraffic,
   { direction, label }: { direction: 'send' | 'receive'; label: 'To' | 'From' },
 ): void {
-  /** Those of a peer are there once there was a snapshot. */
+  /** A peer has snapshot samples only after its first snapshot transfer has started. */
   const perPeer = <T extends number | Histogram>(
     getValue: (snapshotMetrics: SnapshotMetrics) => T,
   ) =>

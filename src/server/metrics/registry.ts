@@ -1,5 +1,6 @@
-// registry.ts: figures about a member for Prometheus, in its text format. A family is one name with
-// its help and type (families.ts); a sample is one combination of label values.
+// This module is a minimal Prometheus registry that renders a member's metrics in the text
+// exposition format. A family is a metric name with its help text and type (see `families`). A
+// sample is its value for one combination of labels.
 import { families } from './families.js'
 
 export type Labels = Readonly<Record<string, string>>
@@ -11,11 +12,11 @@ type MetricName = keyof typeof families.counter | keyof typeof families.gauge | 
 type MetricValue = number | Histogram
 type Collector = () => MetricValue | Iterable<readonly [Labels, MetricValue]>
 
-/** Steps of which each is twice the one before. */
+/** Returns `count` bucket bounds that start at `first` and double each time. */
 export const exponentialBuckets = (first: number, count: number): readonly number[] =>
   Array.from({ length: count }, (_, index) => first * 2 ** index)
 
-/** Seconds; the usual ones for calls. */
+/** The usual Prometheus buckets for call durations, in seconds. */
 export const callBuckets = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10] as const
 
 export class Counter {
@@ -61,13 +62,16 @@ export class Histogram {
 export class MetricsRegistry {
   readonly #collectors = new Map<string, Collector>()
 
-  /** Figures that are looked up when they are asked for: one value, or one for each labels. */
+  /**
+   * Registers collectors, which are called on each scrape. A collector returns either one value or
+   * one value per label set.
+   */
   register(collectors: { readonly [K in MetricName]?: Collector }): void {
     for (const [name, collector] of Object.entries(collectors))
       this.#collectors.set(name, collector)
   }
 
-  /** By name; a family without samples is left out. */
+  /** Renders all families, sorted by name. A family without samples is omitted. */
   text(): string {
     const blocks = Object.entries(families).flatMap(([type, helpTexts]) =>
       Object.entries(helpTexts).map(([name, help]) => {
@@ -83,7 +87,7 @@ export class MetricsRegistry {
   }
 }
 
-/** Suffix of the name, labels, value. */
+/** Yields the name suffix, labels and value of each output line for a collector's result. */
 function* sampleLines(
   collected: ReturnType<Collector>,
 ): Generator<readonly [string, Labels, number]> {
@@ -94,7 +98,9 @@ function* sampleLines(
   }
 }
 
-/** As Go writes a number, since a label is compared letter by letter: 8.388608e+06. */
+/**
+ * Formats a number as Go does, such as 8.388608e+06, because label values are compared as strings.
+ */
 function formatGoNumber(value: number): string {
   if (value < 1e6) return String(value)
   return value.toExponential().replace(/e\+(\d)$/, 'e+0$1')

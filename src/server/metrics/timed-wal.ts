@@ -1,14 +1,18 @@
-// timed-wal.ts: a log that takes its own time: how long the disk needs to sync is the first figure
-// that one looks at when a cluster is slow.
+// This module wraps a write-ahead log to measure its sync latency, which is the first metric to
+// check when a cluster is slow.
 import { formatMilliseconds } from '../../protocol/etcd/duration.js'
 import type { Wal } from '../../storage/wal/open.js'
 import type { Platform } from '../platform.js'
 import { diskBuckets } from './member-stats.js'
 import { Histogram, type MetricsRegistry } from './registry.js'
 
-/** As etcd: a disk that needs longer is worth a warning. */
+/** A sync that takes longer than this is logged as a warning, as in etcd. */
 const slowSyncMs = 1_000
 
+/**
+ * Returns a `Wal` that delegates to `wal`, records its sync durations and bytes written, and logs
+ * slow syncs.
+ */
 export function timedWal(
   wal: Wal,
   metrics: MetricsRegistry,

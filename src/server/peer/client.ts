@@ -1,5 +1,6 @@
-// client.ts: what a member asks another one outside of raft, each a short HTTP request. Ids in JSON
-// bodies are numbers of 64 bits, so they are read without rounding.
+// This module is the client for the short HTTP requests that members send each other outside of
+// Raft: member lists, versions, promotions, leases and hashes. IDs in JSON bodies are 64-bit
+// numbers, so they are parsed without rounding.
 
 import { type Clock, systemClock } from '../../platform/clock.js'
 import { type Json, parseJson } from '../../protocol/etcd/exact-json.js'
@@ -15,14 +16,16 @@ import type { LeaseTtl, PeerHashKv, VersionJson } from './transport.js'
 
 export interface PeerRequestOptions {
   timeoutMs: number
-  /** For URLs that begin with https. */
+  /** The TLS settings for https URLs. */
   tls?: PeerTlsSource
   clock?: Clock
-  /** Members of another cluster may be at the URL, from before or by mistake: not heard. */
+  /**
+   * If set, responses from any other cluster are rejected. A stale or mistaken URL may lead to one.
+   */
   clusterId?: bigint
 }
 
-/** As etcd's time-out of a request, with the default time for elections. */
+/** The same as etcd's request timeout with the default election timeout. */
 const defaultTimeoutMs = 7_000
 
 interface PeerRequest {
@@ -32,7 +35,7 @@ interface PeerRequest {
   body?: Uint8Array
 }
 
-/** The first list that one of the URLs gives, tried in order. */
+/** Tries the URLs in order and returns the first member list received. */
 export async function getMembers(
   urls: readonly string[],
   options: PeerRequestOptions,
@@ -65,11 +68,14 @@ export async function getVersion(url: string, options: PeerRequestOptions): Prom
   if (etcdserver === undefined || etcdcluster === undefined) {
     throw new Error(`no version: ${body.toString()}`)
   }
-  // Before 3.6 the form of the storage had no version.
+  // The storage had no version before etcd 3.6.
   return { etcdserver, etcdcluster, storage: stringField('storage') ?? '' }
 }
 
-/** Asks the leader to make a learner a voter. @throws EtcdError as MemberPromote does */
+/**
+ * Requests that the leader at `url` promote a learner to a voter.
+ * @throws EtcdError with the same codes as MemberPromote
+ */
 export async function promoteMember(
   url: string,
   id: bigint,
@@ -84,7 +90,10 @@ export async function promoteMember(
   return parseMemberList(requireOk(response).body)
 }
 
-/** Undefined: no such lease. */
+/**
+ * Renews a lease on the leader at `url`. Returns its TTL in seconds, or undefined if the lease does
+ * not exist.
+ */
 export async function renewLease(
   url: string,
   id: bigint,
@@ -97,7 +106,9 @@ export async function renewLease(
     : Number(LeaseKeepAliveResponse.decode(response.body).TTL)
 }
 
-/** Undefined: no such lease. */
+/**
+ * Fetches a lease's TTL from the leader at `url`. Returns undefined if the lease does not exist.
+ */
 export async function leaseTimeToLive(
   url: string,
   id: bigint,
@@ -118,7 +129,10 @@ export async function leaseTimeToLive(
   }
 }
 
-/** @throws EtcdError compacted, futureRevision */
+/**
+ * Fetches a peer's hash of its key-value store at `revision`.
+ * @throws EtcdError compacted, futureRevision
+ */
 export async function peerHashKv(
   url: string,
   revision: number,
@@ -139,7 +153,9 @@ export async function peerHashKv(
   }
 }
 
-/** The first answer that one of the URLs gives; undefined if none does. */
+/**
+ * Tries the URLs in order and returns the first version received, or undefined if all of them fail.
+ */
 export async function getFirstVersion(
   urls: readonly string[],
   timeoutMs: number,
@@ -149,13 +165,13 @@ export async function getFirstVersion(
     try {
       return await getVersion(url, { ...options, timeoutMs })
     } catch {
-      // The next URL may be the one that is reachable.
+      // Try the next URL.
     }
   }
   return undefined
 }
 
-/** As the first of the URLs says that answers; if none does, no. */
+/** Returns the downgrade status from the first URL that responds, or false if none does. */
 export async function isDowngradeEnabled(
   urls: readonly string[],
   options: Partial<PeerRequestOptions> = {},
@@ -169,13 +185,16 @@ export async function isDowngradeEnabled(
       )
       return bodyText(requireOk(response)) === 'true'
     } catch {
-      // An etcd 3.4 does not know the question.
+      // etcd 3.4 does not have this endpoint.
     }
   }
   return false
 }
 
-/** Undefined: no such lease. @throws EtcdError when the member does not lead, or not yet */
+/**
+ * Posts a lease request to the leader. Returns undefined if the lease does not exist.
+ * @throws EtcdError if the member is not the leader, or is not ready yet
+ */
 async function postLeaseRequest(
   url: string,
   path: string,
@@ -212,7 +231,7 @@ async function requestPeer(
   return response
 }
 
-/** @throws when the answer is a refusal */
+/** Returns `response` if its status is 200, and throws otherwise. */
 function requireOk(response: PeerResponse): PeerResponse {
   if (response.status === 200) return response
   throw new Error(`${response.status} ${bodyText(response)}`)
@@ -237,6 +256,6 @@ function parseObject(body: Buffer): Map<string, Json> {
   throw new Error(`no JSON object: ${body.toString()}`)
 }
 
-/** Go leaves zeros out. */
+/** Reads an integer field. Go omits zero values from JSON, so a missing field is 0. */
 const numberOrZero = (value: Json | undefined): number =>
   typeof value === 'bigint' ? Number(value) : 0

@@ -1,9 +1,10 @@
-// answer.ts: reads requests and writes answers as the peer port of an etcd does, header by header.
+// This module reads request bodies and writes responses on the peer port, with exactly the headers
+// that etcd sends.
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Clock } from '../../platform/clock.js'
 import { IdleTimeout, operationTimeoutMs } from './request.js'
 
-/** A refusal as Go's helper writes it: a line of text. */
+/** Sends an error as a line of plain text, as Go's `http.Error` does. */
 export function sendError(response: ServerResponse, status: number, reason: string): void {
   response.setHeader('X-Content-Type-Options', 'nosniff')
   sendResponse(response, status, { type: 'text/plain; charset=utf-8', body: `${reason}\n` })
@@ -22,7 +23,7 @@ export function sendResponse(
   status: number,
   { type, body }: { type?: string; body: string | Uint8Array },
 ): void {
-  // Connections are kept as HTTP/1.1 has it, without a header that says so.
+  // Keep-alive is the default in HTTP/1.1, so omit the header that Node would add.
   if (response.shouldKeepAlive) response.removeHeader('Connection')
   if (type !== undefined) response.setHeader('Content-Type', type)
   if (status !== 204) response.setHeader('Content-Length', Buffer.byteLength(body))
@@ -34,21 +35,24 @@ export function sendJson(response: ServerResponse, status: number, body: string)
   sendResponse(response, status, { type: 'application/json', body })
 }
 
-/** An error as etcd's peer handlers write it in JSON. */
+/** Sends an error in the JSON format of etcd's peer handlers. */
 export function sendJsonError(response: ServerResponse, status: number, message: string): void {
   sendJson(response, status, JSON.stringify({ message }))
 }
 
-/** The connection ends with the next answer: what is left of the request is not read. */
+/** Closes the connection after the response, so that the rest of the request is not read. */
 export function closeAfterResponse(response: ServerResponse): void {
   response.shouldKeepAlive = false
 }
 
-/** Breaks the connection when a piece takes too long. Who stops early has to end it. */
+/**
+ * Yields the request body, and destroys the connection if a chunk takes longer than
+ * `operationTimeoutMs` to arrive. A caller that stops reading early must close the connection.
+ */
 export async function* bodyChunks(request: IncomingMessage, clock: Clock): AsyncGenerator<Buffer> {
   const chunks: AsyncIterator<Buffer> = request[Symbol.asyncIterator]()
   for (;;) {
-    // Only waiting counts: what the reader does between two pieces takes as long as it takes.
+    // Only the wait for a chunk is timed, not the time that the caller spends processing it.
     const idleTimeout = new IdleTimeout(clock, operationTimeoutMs, () => request.destroy())
     const { value, done } = await chunks.next().finally(() => idleTimeout.cancel())
     if (done) return
@@ -56,7 +60,7 @@ export async function* bodyChunks(request: IncomingMessage, clock: Clock): Async
   }
 }
 
-/** Undefined: it is longer than `bytesMax`, or broke off. */
+/** Reads the whole request body. Returns undefined if it exceeds `bytesMax` or is cut short. */
 export async function readWholeBody(
   request: IncomingMessage,
   clock: Clock,

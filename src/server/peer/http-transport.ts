@@ -1,5 +1,8 @@
-// http-transport.ts: etcd's peer protocol behind the PeerTransport interface: who the peers are,
-// which of them a message goes to, and what a request to this member is about.
+// `HttpTransport` implements `PeerTransport` with etcd's HTTP peer protocol. It tracks the peers,
+// routes outgoing Raft messages to them, and dispatches incoming requests.
+//
+// A remote, as in etcd, is a sender that the local log does not list as a member yet. It is reached
+// through a `Pipeline` only.
 import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http'
 import type { Duplex } from 'node:stream'
 import type { Clock } from '../../platform/clock.js'
@@ -18,20 +21,24 @@ import { type RaftRouteDeps, serveMessage, serveSnapshot, serveStream } from './
 import { PeerTraffic } from './traffic.js'
 import type { PeerHandlers, PeerTransport, SnapshotBody } from './transport.js'
 
-// Taken now: fake timers that a test puts in its place later are to stop the test's code alone.
+// Captured at load time, so that fake timers installed later by a test affect only the test's own
+// code.
 const { queueMicrotask } = globalThis
 
-/** Anyone may say that it is about to be a member; a cluster has a handful. */
+/**
+ * The maximum number of remotes. Any sender can claim to be a joining member, and a real cluster
+ * has only a few.
+ */
 const remotesMax = 64
-/** As etcd: added to an election for what a connection may take to be made. */
+/** The dial timeout is the election timeout plus this margin, as in etcd. */
 const dialMarginMs = 1_000
 
 /**
- * Bodies that never end are the rule here, so node's limits on whole requests are off; what waits
- * too long for bytes is ended by whoever reads or writes them.
+ * Stream bodies never end, so Node's timeout for whole requests is disabled. The code that reads or
+ * writes a body enforces its own idle timeout.
  */
 const httpLimits = {
-  /** Above the interval of the probes that keep a connection in use, which is 4 s. */
+  /** Longer than the 4 s interval of the probes that keep a connection alive. */
   keepAliveTimeout: 10_000,
   headersTimeout: 5_000,
   requestTimeout: 0,
@@ -40,17 +47,17 @@ const httpLimits = {
 export interface PeerTransportDeps {
   localId: bigint
   clusterId: bigint
-  /** Where this member is told to others to be. */
+  /** The peer URLs that this member advertises. */
   peerUrls: readonly string[]
-  /** For peer URLs that begin with https. */
+  /** The TLS settings for https peer URLs. */
   tls?: PeerTlsSource
   electionTimeoutMs: number
-  /** Neither ports nor streams keep the process alive. Default: false. */
+  /** If true, neither listeners nor streams keep the process alive. Default: false. */
   isBackground?: boolean
   clock: Clock
   log: Log
   handlers: PeerHandlers
-  /** Counts what passes. */
+  /** Collects the per-peer traffic metrics. */
   traffic?: PeerTraffic
 }
 
@@ -63,7 +70,10 @@ export class HttpTransport implements PeerTransport {
   readonly #remotes = new Map<bigint, Pipeline>()
   readonly #paused = new Set<bigint>()
   readonly #listeners: HttpListener[] = []
-  /** Snapshots that are being sent or received: they hold files. */
+  /**
+   * The snapshot transfers in progress, in either direction. They hold files open, so `close` waits
+   * for them.
+   */
   readonly #snapshotTransfers = new Set<Promise<void>>()
   #unreachable = new Set<bigint>()
   #isClosed = false
@@ -103,7 +113,8 @@ export class HttpTransport implements PeerTransport {
 
   addPeer(id: bigint, urls: readonly string[]): void {
     if (this.#isClosed || id === this.#deps.localId || this.#peers.has(id)) return
-    // What a remote has under way goes on: nobody else answers the leader meanwhile.
+    // Reuse the remote's pipeline so that its pending messages, which may be the only responses to
+    // the leader, are still delivered.
     const remote = this.#remotes.get(id)
     remote?.context.urls.update(urls)
     this.#remotes.delete(id)
@@ -161,7 +172,8 @@ export class HttpTransport implements PeerTransport {
     const { clock, log, isBackground = false } = this.#deps
     const onRequest: RequestListener = (request, response) => {
       const serving = this.#serve(request, response)
-      // What others wait for ends with the member, after the transport.
+      // `close` waits only for snapshots. Other requests may be waiting on the member, which stops
+      // after the transport.
       if (request.url === '/raft/snapshot') this.#trackTransfer(serving)
       else void serving
     }
@@ -218,7 +230,7 @@ export class HttpTransport implements PeerTransport {
   }
 
   async #route(request: IncomingMessage, response: ServerResponse): Promise<void> {
-    // A broken connection is noticed by whoever reads or writes.
+    // The code that reads or writes the body detects a broken connection.
     request.on('error', () => {})
     response.on('error', () => {})
     const path = (request.url ?? '').split('?', 1)[0] ?? ''
@@ -231,7 +243,10 @@ export class HttpTransport implements PeerTransport {
     else sendError(response, 404, '404 page not found')
   }
 
-  /** Together and later: whoever sends is in the middle of something. */
+  /**
+   * Batches reports and delivers them in a microtask, so that the caller of `send` is not
+   * re-entered.
+   */
   #reportUnreachable(id: bigint): void {
     if (this.#unreachable.size === 0) {
       queueMicrotask(() => {
@@ -257,14 +272,17 @@ export class HttpTransport implements PeerTransport {
     this.#deps.handlers.onRemoved()
   }
 
-  /** `work` never rejects. */
+  /**
+   * Tracks `transfer` until it ends, so that `close` can wait for it. The promise must never
+   * reject.
+   */
   #trackTransfer(transfer: Promise<void>): void {
     this.#snapshotTransfers.add(transfer)
     void transfer.finally(() => this.#snapshotTransfers.delete(transfer))
   }
 }
 
-/** Of the answers to appends, the last one to each member covers those before it. */
+/** Keeps only the last append response to each member, because it supersedes the earlier ones. */
 function coalesceAppendResponses(messages: readonly Message[]): readonly Message[] {
   const lastByMember = new Map<bigint, Message>()
   for (const message of messages) {

@@ -1,22 +1,22 @@
-// identity.ts: who says something to whom, as headers of every request about raft, and the checks
-// of them. Members of other clusters and of versions too far apart are refused before anything
-// they send is read.
+// This module builds and checks the HTTP headers that identify the sender of a Raft request between
+// members. Requests from another cluster or from an incompatible version are rejected before their
+// body is read.
 import type { IncomingHttpHeaders } from 'node:http'
 import { formatMemberHex } from '../../storage/schema.js'
 import { compareVersions } from '../membership/cluster-version.js'
 
-/** What a member says of itself. */
+/** The information that a member sends about itself in request headers. */
 export interface PeerIdentity {
   readonly localId: bigint
   readonly clusterId: bigint
-  /** Where this member is told to others to be. */
+  /** The peer URLs that this member advertises. */
   readonly peerUrls: readonly string[]
   readonly version: string
 }
 
-/** Since 3.4 every version is content with peers that speak the protocol of 3.0. */
+/** Every etcd version since 3.4 accepts peers that use the 3.0 protocol. */
 const oldestPeerVersion = '3.0.0'
-/** What a member that does not say its version is taken for. */
+/** The version assumed for a peer that sends none. */
 const defaultPeerVersion = '2.0.0'
 
 export const headerName = {
@@ -26,6 +26,7 @@ export const headerName = {
   to: 'X-Raft-To',
 } as const
 
+/** etcd's error text for a request or response from another cluster. */
 export const clusterIdMismatch = 'cluster ID mismatch'
 
 export function identityHeaders(identity: PeerIdentity): Record<string, string> {
@@ -38,7 +39,10 @@ export function identityHeaders(identity: PeerIdentity): Record<string, string> 
   }
 }
 
-/** Why a member must not talk to this one; undefined: it may. */
+/**
+ * Returns the reason why the sender of `headers` is incompatible with this member, or undefined if
+ * it is compatible.
+ */
 export function incompatibilityReason(
   headers: IncomingHttpHeaders,
   { version, clusterId }: PeerIdentity,
@@ -58,13 +62,15 @@ export function incompatibilityReason(
   return isSameCluster ? undefined : clusterIdMismatch
 }
 
-/** Outside of raft nobody has to say of which cluster he is. */
+/**
+ * Returns whether `headers` name a different cluster. The header is optional on non-Raft requests.
+ */
 export function isFromOtherCluster(clusterId: bigint, headers: IncomingHttpHeaders): boolean {
   const peerClusterId = firstHeaderValue(headers['x-etcd-cluster-id'])
   return peerClusterId !== undefined && peerClusterId !== formatMemberHex(clusterId)
 }
 
-/** The sender and where it says that it is; undefined when it does not say. */
+/** Returns the sender's ID and peer URLs, or undefined if the headers contain no valid ID. */
 export function parseSender(
   headers: IncomingHttpHeaders,
 ): { id: bigint; urls: readonly string[] } | undefined {
@@ -73,7 +79,7 @@ export function parseSender(
   return id === undefined ? undefined : { id, urls }
 }
 
-/** Any 64-bit number in hexadecimal. */
+/** Parses a hexadecimal 64-bit ID. Returns undefined if it is invalid. */
 export function parseId(hex: string): bigint | undefined {
   if (!/^[0-9a-fA-F]+$/.test(hex)) return undefined
   const id = BigInt(`0x${hex}`)

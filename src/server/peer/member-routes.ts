@@ -1,5 +1,5 @@
-// member-routes.ts: what others ask outside of raft: who the members are and what they speak,
-// leases as only the leader knows them, hashes to compare.
+// This module serves the non-Raft endpoints of the peer port: the member list, versions, learner
+// promotion, lease requests forwarded to the leader, and hashes for corruption checks.
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Clock } from '../../platform/clock.js'
 import { parseJson } from '../../protocol/etcd/exact-json.js'
@@ -18,7 +18,7 @@ import {
 import { clusterIdMismatch, headerName, isFromOtherCluster } from './identity.js'
 import type { PeerHandlers, PeerHashKv } from './transport.js'
 
-/** As etcd 3.7. Every question here is a few numbers. */
+/** The same limit as in etcd 3.7. Every request here consists of a few numbers. */
 const requestBytesMax = 64 * 1024
 
 export interface MemberRouteDeps {
@@ -35,8 +35,9 @@ type RouteHandler = (
 
 interface MemberRoute {
   method: 'GET' | 'POST'
-  /** What 405 says to be allowed. */
+  /** The value of the Allow header in a 405 response. */
   allow?: 'GET' | 'POST'
+  /** Whether the response carries the cluster ID header. */
   sendsClusterId: boolean
   serve: RouteHandler
 }
@@ -53,7 +54,7 @@ function getRoute(serve: RouteHandler, sendsClusterId: boolean): MemberRoute {
   return { method: 'GET', allow: 'GET', sendsClusterId, serve }
 }
 
-/** Undefined: there is nothing at that path. */
+/** Returns the handler for `path`, or undefined if there is none. */
 export function findMemberRoute(path: string): RouteHandler | undefined {
   const route = path.startsWith(promotePath) ? promoteRoute : routes.get(path)
   if (route === undefined) return undefined
@@ -67,7 +68,10 @@ export function findMemberRoute(path: string): RouteHandler | undefined {
   }
 }
 
-/** Any method, no check: whoever can ask can hear that this member lives. */
+/**
+ * Serves /raft/probing. It accepts any method and any sender, because it reveals only that this
+ * member is alive.
+ */
 export function serveProbing({ clock }: { clock: Clock }, response: ServerResponse): void {
   const now = new Date(clock.wall()).toISOString()
   const body = `{"OK":true,"Now":"${now}"}\n`
@@ -108,7 +112,7 @@ const servePromotion: RouteHandler = async ({ handlers }, request, response) => 
   }
 }
 
-/** How the errors of a promotion travel between members. */
+/** The HTTP status and text that represent each promotion error between members. */
 export const promotionErrors = [
   { code: 'memberNotFound', status: 404, text: 'membership: ID not found' },
   {
@@ -175,7 +179,7 @@ const serveTimeToLive: RouteHandler = async ({ handlers, clock }, request, respo
   await sendLeaseResponse(response, async () => {
     const lease = await handlers.leaseTimeToLive(BigInt(ID), keys)
     if (lease === undefined) return undefined
-    // The member that asks fills in the rest, an etcd too.
+    // The requesting member fills in the other header fields; etcd does so too.
     const revision = String(lease.revision)
     const header = { cluster_id: '0', member_id: '0', revision, raft_term: '0' }
     return LeaseInternalResponse.encode({
@@ -190,7 +194,10 @@ const serveTimeToLive: RouteHandler = async ({ handlers, clock }, request, respo
   })
 }
 
-/** Undefined: there was no question, and the answer says so. */
+/**
+ * Reads and decodes a protobuf request body. On failure, sends a 400 response and returns
+ * undefined.
+ */
 async function readProtobufRequest<T>(
   request: IncomingMessage,
   response: ServerResponse,

@@ -1,37 +1,45 @@
-// message-stream.ts: raft messages as bytes, and the stream that carries every kind of them:
+// This module encodes and decodes Raft messages for etcd's two peer stream formats. The "message"
+// stream carries any message type:
 //
 //     u64 BE length, Message, u64 BE length, Message, ...
 //
-// Messages are written as etcd 3.4 and 3.5 write them: every scalar even when it is zero, and a
-// snapshot without content where there is none. All versions read that. A message from 0 to 0 is a
-// sign of life that never reaches raft.
+// Messages are encoded as etcd 3.4 and 3.5 encode them, which all versions can read: every scalar
+// is written even if it is zero, and an absent snapshot is written as an empty one. A heartbeat
+// from ID 0 to ID 0 only keeps the link alive and is never passed to Raft. The "msgappv2" stream is
+// described further down.
 import { Entry, Message, MessageType, Snapshot } from '../../protocol/etcd/gen/raft.js'
 import { encodeUint64 } from '../../storage/schema.js'
 import { entryHeaderBytesMax, writeEntryHeader } from '../../storage/wal/record.js'
 
-/** Turns messages into the bytes of one stream; what it writes may depend on what it wrote. */
+/**
+ * Encodes the messages of one stream. It may be stateful: the output can depend on earlier
+ * messages.
+ */
 export interface StreamEncoder {
-  /** The pieces of one item, in order. */
+  /** Returns the chunks that encode `message`, in order. */
   encode(message: Message): Uint8Array[]
-  /** What is sent when there is nothing to say. */
+  /** The link heartbeat, which keeps an idle stream alive. */
   readonly heartbeat: Uint8Array
 }
 
 const emptySnapshot = Snapshot.fromPartial({ metadata: { conf_state: {} } })
 
-/** A message as it stands alone, in the body of a POST. */
+/** Encodes a message without a length prefix, as in the body of a POST request. */
 export function encodeMessage(message: Message): Uint8Array {
   const snapshot = message.snapshot ?? emptySnapshot
   return Message.encode({ ...message, snapshot }).finish()
 }
 
-/** Reads a message; the stub that stands for no snapshot is taken off again. @throws */
+/**
+ * Decodes a message and removes the empty placeholder snapshot. Throws if the bytes are invalid.
+ */
 export function decodeMessage(bytes: Buffer): Message {
   const message = Message.decode(bytes)
   if (message.type !== MessageType.MsgSnap) message.snapshot = undefined
   return message
 }
 
+/** Encodes a message with its 64-bit length prefix. */
 export function encodeFramed(message: Message): Uint8Array[] {
   const bytes = encodeMessage(message)
   return [encodeUint64(bytes.length), bytes]
@@ -42,11 +50,15 @@ const linkHeartbeat = Message.fromPartial({ type: MessageType.MsgHeartbeat, to: 
 const isLinkHeartbeat = ({ type, from, to }: Message): boolean =>
   type === MessageType.MsgHeartbeat && from === 0n && to === 0n
 
+/** Creates the encoder for a "message" stream. */
 export function newMessageEncoder(): StreamEncoder {
   return { encode: encodeFramed, heartbeat: Buffer.concat(encodeFramed(linkHeartbeat)) }
 }
 
-/** @throws on bytes that are no message: nothing after them can be read either */
+/**
+ * Parses a "message" stream. Throws on invalid bytes, after which the rest of the stream is
+ * unreadable.
+ */
 export function* parseMessages(onMessage: (message: Message) => void): ByteParser {
   for (;;) {
     const message = decodeMessage(yield* readLengthPrefixed(itemBytesMax))
@@ -54,25 +66,31 @@ export function* parseMessages(onMessage: (message: Message) => void): ByteParse
   }
 }
 
-/** The largest item a peer may send, as in etcd: what is longer is no message but noise. */
+/**
+ * The largest stream item that a peer may send, as in etcd. A greater length indicates corrupt
+ * data.
+ */
 export const itemBytesMax = 512 * 1024 * 1024
 
+/**
+ * A parser written as a generator. It yields the number of bytes that it needs next and is resumed
+ * with exactly that many, so it reads like code that has the whole buffer.
+ */
 export type ByteParser = Generator<number, void, Buffer>
 
 /**
- * Reads items out of a stream of bytes that arrives in pieces of any size. A parser is a
- * generator: it yields how many bytes it wants next and is resumed with exactly those, so that it
- * reads like code over a whole buffer. Bytes are views of what arrived unless an item was torn.
+ * Feeds a byte stream that arrives in chunks of any size to a `ByteParser`. The parser receives
+ * views of the original chunks; bytes are copied only if a read spans several chunks.
  */
 export class ByteFeed {
   readonly #parser: ByteParser
-  /** What no item has used yet begins in the first of them, at #from. */
+  /** The buffered chunks. The unconsumed bytes start at `#offset` in the first one. */
   #chunks: Buffer[] = []
   #offset = 0
-  /** Of all that no item has used. */
+  /** The total number of unconsumed bytes. */
   #bufferedBytes = 0
   #neededBytes: number
-  /** The parser has ended: what was left over is in rest(). */
+  /** Whether the parser has finished. `rest()` returns the bytes that it did not consume. */
   isDone: boolean
 
   constructor(parser: ByteParser) {
@@ -82,7 +100,10 @@ export class ByteFeed {
     this.isDone = done === true
   }
 
-  /** Throws what the parser throws; nothing may be pushed after that. */
+  /**
+   * Adds a chunk and runs the parser. Rethrows the parser's errors, after which nothing more may be
+   * pushed.
+   */
   push(bytes: Buffer): void {
     this.#chunks.push(bytes)
     this.#bufferedBytes += bytes.length
@@ -93,7 +114,7 @@ export class ByteFeed {
     }
   }
 
-  /** Takes what no item has used yet. */
+  /** Removes and returns all unconsumed bytes. */
   rest(): Buffer {
     return this.#take(this.#bufferedBytes)
   }
@@ -101,7 +122,7 @@ export class ByteFeed {
   #take(count: number): Buffer {
     let [first = noBytes] = this.#chunks
     if (first.length - this.#offset < count) {
-      // Joined once when all of it is there: a long item costs one copy.
+      // Concatenate only once all the bytes have arrived, so that a long item is copied once.
       first = Buffer.concat([first.subarray(this.#offset), ...this.#chunks.slice(1)])
       this.#chunks = [first]
       this.#offset = 0
@@ -120,35 +141,36 @@ export class ByteFeed {
 
 const noBytes = Buffer.alloc(0)
 
-/** A big-endian number of eight bytes. @throws when it is more than `max` */
+/** Reads a big-endian 64-bit integer. Throws if it exceeds `max`. */
 function readUint64(bytes: Buffer, offset: number, max: number): number {
   const value = bytes.readUInt32BE(offset) * 2 ** 32 + bytes.readUInt32BE(offset + 4)
   if (value > max) throw new Error(`${value} exceeds the limit of ${max}`)
   return value
 }
 
-/** Bytes behind their length. */
+/** Reads a 64-bit length of at most `max`, and returns that many following bytes. */
 export function* readLengthPrefixed(max: number): Generator<number, Buffer, Buffer> {
   return yield readUint64(yield 8, 0, max)
 }
 
-// The stream that carries a leader's appends alone ("msgappv2" in etcd's logs).
-// Both ends remember where the last item ended, so that the next one need not say where it begins:
+// The "msgappv2" stream (its name in etcd's logs) carries only a leader's appends. Both ends
+// remember the log position where the last item ended, so that the next item can omit it:
 //
-//     0                                                   a sign of life
-//     1   u64 n, n times (u64 size, Entry), u64 commit    goes on where the last item ended
+//     0                                                   link heartbeat
+//     1   u64 n, n times (u64 size, Entry), u64 commit    continues the previous item
 //     2   u64 size, Message                               any append, in full
 //
-// The memory is the term and the index of the last entry, both 0 on a new connection. An item of
-// type 1 moves the index by n; one of type 2 sets both. Nothing is repeated inside a connection:
-// after an error only a new one helps.
+// The remembered position is the term and index of the last entry, both 0 on a new connection. A
+// type 1 item advances the index by n, and a type 2 item sets both. Nothing is retransmitted within
+// a connection, so recovering from an error requires a new one.
 
 const itemType = { heartbeat: 0, entries: 1, message: 2 } as const
 const messageItemHeader = Buffer.from([itemType.message])
 
-/** More entries than fit into one append, each of which has a dozen bytes at the least. */
+/** More entries than can fit in one append, given that each takes at least 12 bytes. */
 const entriesMax = 1024 * 1024
 
+/** Creates the encoder for one connection of a "msgappv2" stream. */
 export function newAppendEncoder(): StreamEncoder {
   let term = 0
   let index = 0
@@ -169,7 +191,10 @@ export function newAppendEncoder(): StreamEncoder {
   }
 }
 
-/** Written by hand, because every write to the store passes through, once for each follower. */
+/**
+ * Encodes a type 1 item. It is hand-written for speed, because it runs once per follower for every
+ * write to the store.
+ */
 function encodeEntriesItem({ entries, commit }: Message): Buffer {
   let sizeMax = 1 + 8 + 8
   for (const { Data } of entries) sizeMax += 8 + entryHeaderBytesMax + (Data?.length ?? 0)
@@ -186,19 +211,25 @@ function encodeEntriesItem({ entries, commit }: Message): Buffer {
   return item.subarray(0, writeUint64(item, offset, commit))
 }
 
-/** Returns the offset behind it. */
+/** Writes a big-endian 64-bit integer and returns the offset after it. */
 function writeUint64(target: Buffer, offset: number, value: number): number {
   target.writeUInt32BE(Math.floor(value / 2 ** 32), offset)
   return target.writeUInt32BE(value >>> 0, offset + 4)
 }
 
-/** The two ends of a connection, as seen from the reader; items of type 1 do not name them. */
+/**
+ * The sender and receiver of a stream. The reader has to supply them because type 1 items omit
+ * them.
+ */
 interface StreamEnds {
   from: bigint
   to: bigint
 }
 
-/** @throws on bytes that are no item: nothing after them can be read either */
+/**
+ * Parses a "msgappv2" stream. Throws on invalid bytes, after which the rest of the stream is
+ * unreadable.
+ */
 export function* parseAppends(ends: StreamEnds, onMessage: (message: Message) => void): ByteParser {
   let term = 0
   let index = 0
@@ -209,8 +240,9 @@ export function* parseAppends(ends: StreamEnds, onMessage: (message: Message) =>
       const entries: Entry[] = []
       let remainingCount = readUint64(yield 8, 0, entriesMax)
       let remainingBytes = itemBytesMax
-      // Before each entry stands its size, and behind the last one the commit index: each is asked
-      // for together with what stands before it, because to ask takes longer than to read.
+      // Each entry is followed by a u64: the size of the next entry or, after the last one, the
+      // commit index. Read it together with the entry, because a yield costs more than the
+      // decoding.
       let sizeOrCommit = readUint64(
         yield 8,
         0,

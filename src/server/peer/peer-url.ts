@@ -1,18 +1,27 @@
-// peer-url.ts: how to reach a URL of a member, and which of its URLs to take: the one that worked
-// last, in the order given; after a failure the next one.
+// This module converts a member's peer URL to HTTP request options, and chooses among a member's
+// URLs.
 import { X509Certificate } from 'node:crypto'
 import type { RequestOptions } from 'node:https'
 import { checkServerIdentity } from 'node:tls'
 import { type MemberUrl, parseMemberUrl } from '../../protocol/etcd/member-url.js'
 import type { TlsOptions } from '../../protocol/grpc/address.js'
 
-/** How this member proves itself to others and checks them; for http URLs it means nothing. */
+/**
+ * The TLS settings with which this member authenticates to peers and verifies them. They are
+ * ignored for http URLs.
+ */
 export interface PeerTls extends TlsOptions {
-  /** Why a server that an authority vouches for is not to be talked to all the same. */
+  /**
+   * An additional check of a server certificate that a trusted CA has signed. Returns the reason to
+   * reject it, if any.
+   */
   readonly problem?: (certificate: X509Certificate) => string | undefined
 }
 
-/** A function tells what holds now: certificates are renewed while the member runs. */
+/**
+ * TLS settings, or a function that returns the current ones, because certificates can be renewed
+ * while the member runs.
+ */
 export type PeerTlsSource = PeerTls | (() => PeerTls)
 
 export interface RequestTarget {
@@ -20,7 +29,10 @@ export interface RequestTarget {
   options: RequestOptions
 }
 
-/** @throws TypeError for what is no URL */
+/**
+ * Returns the options for a request to `path` at a peer URL.
+ * @throws TypeError if `url` is invalid
+ */
 export function requestTarget(
   url: string,
   path: string,
@@ -36,7 +48,10 @@ export function requestTarget(
   return { isTls, options: { ...address, path, ...tlsOptions(tls ?? {}) } }
 }
 
-/** Data from before URLs were checked may have one with a path, or without a port. */
+/**
+ * Parses a peer URL leniently. Data written before URLs were validated may contain one with a path
+ * or without a port.
+ */
 function parsePeerUrl(url: string): Omit<MemberUrl, 'text'> {
   try {
     return parseMemberUrl(url)
@@ -68,11 +83,14 @@ function tlsOptions(tls: PeerTls): RequestOptions {
   }
 }
 
+/**
+ * Chooses among a member's URLs. It uses one URL until that fails, and then the next one in order.
+ */
 export class UrlPicker {
   #urls: readonly string[]
   #index = 0
 
-  /** At least one. */
+  /** `urls` must not be empty. */
   constructor(urls: readonly string[]) {
     this.#urls = urls
   }
@@ -86,7 +104,10 @@ export class UrlPicker {
     return this.#urls[this.#index] ?? ''
   }
 
-  /** Several requests may fail at once at the same URL: only the first moves on. */
+  /**
+   * Advances to the next URL. If several concurrent requests fail at the same URL, only the first
+   * failure advances.
+   */
   reportFailure(url: string): void {
     if (this.pick() === url) this.#index = (this.#index + 1) % this.#urls.length
   }

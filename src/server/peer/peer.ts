@@ -1,10 +1,10 @@
-// peer.ts: all ways to one other member, and the choice between them. Whoever receives dials, so
-// a stream to the peer is one that it has dialled:
+// `Peer` owns all connections to one other member and chooses one for each message. The receiver of
+// a stream is the side that dials, so an outgoing stream exists only after the peer has dialed it:
 //
-//     an append         the stream for appends, if attached, else
-//     anything          the stream for messages, if attached, else
-//                       a request of its own (pipeline.ts)
-//     a snapshot        a request of its own (snapshot-sender.ts)
+//     an append         the append stream if it is attached, otherwise as below
+//     any message       the message stream if it is attached, otherwise
+//                       a separate POST request (Pipeline)
+//     a snapshot        a separate POST request (SnapshotSender)
 import type { ServerResponse } from 'node:http'
 import { type Message, MessageType } from '../../protocol/etcd/gen/raft.js'
 import { formatMemberHex } from '../../storage/schema.js'
@@ -23,11 +23,13 @@ import { StreamWriter } from './stream-writer.js'
 import type { PeerMetrics, PeerTraffic } from './traffic.js'
 import type { SnapshotBody } from './transport.js'
 
-/** etcd's words: scripts that wait for a cluster to stand look for them in its log. */
+/**
+ * These are etcd's log messages. Scripts that wait for a cluster to start search the log for them.
+ */
 const streamEstablishedMessage = 'established TCP streaming connection with remote peer'
 const streamLostMessage = 'lost TCP streaming connection with remote peer'
 
-/** What every peer needs alike. */
+/** The dependencies that all peers share. */
 export interface PeerDeps extends Omit<PeerContext, 'peerId' | 'urls' | 'metrics'> {
   onMessage(from: bigint, message: Message): void
   onUnreachable(id: bigint): void
@@ -35,7 +37,10 @@ export interface PeerDeps extends Omit<PeerContext, 'peerId' | 'urls' | 'metrics
   traffic: PeerTraffic
 }
 
-/** A way to one that may be no member yet; a peer takes it over. */
+/**
+ * Creates the `Pipeline` to a destination that may not be a member yet. A `Peer` can take it over
+ * later.
+ */
 export function newPipeline(id: bigint, urls: readonly string[], deps: PeerDeps): Pipeline {
   const context = {
     ...deps,
@@ -56,7 +61,10 @@ export class Peer {
   readonly #readers: readonly StreamReader[]
   readonly #writers = new Map<StreamKind, StreamWriter>()
   #isReading = false
-  /** Clock time since when messages go both ways; undefined while they do not. */
+  /**
+   * The clock time since which messages have flowed in both directions, or undefined while they do
+   * not.
+   */
   activeSinceMs: number | undefined
 
   constructor(id: bigint, pipeline: Pipeline, deps: PeerDeps) {
@@ -75,7 +83,7 @@ export class Peer {
     this.#pipeline.context.urls.update(urls)
   }
 
-  /** False: dropped, because too many wait already. */
+  /** Queues a message. Returns false if it was dropped because the queue is full. */
   send(message: Message): boolean {
     const isAppend = message.type === MessageType.MsgApp
     const appendWriter = isAppend ? this.#writers.get('msgapp') : undefined
@@ -85,12 +93,15 @@ export class Peer {
     return isQueued
   }
 
-  /** Never rejects: how it went is told to onSnapshotDone. */
+  /** Sends a snapshot. It never rejects; the outcome is reported to `onSnapshotDone`. */
   async sendSnapshot(message: Message, database: SnapshotBody): Promise<void> {
     await this.#snapshots.send(message, database)
   }
 
-  /** The peer has dialled: the response that it waits for becomes a stream, the newest one wins. */
+  /**
+   * Uses the response to the peer's stream request as the outgoing stream of that kind, replacing
+   * any earlier one.
+   */
   attach(kind: StreamKind, response: ServerResponse): void {
     const { clock, log } = this.#deps
     this.#writers.get(kind)?.end()
@@ -118,7 +129,7 @@ export class Peer {
     this.#updateActivity()
   }
 
-  /** As if the network between had failed, until resume(). */
+  /** Simulates a network failure between the two members until `resume` is called. */
   pause(): void {
     for (const reader of this.#readers) reader.stop()
     for (const writer of this.#writers.values()) writer.destroy()
@@ -160,7 +171,10 @@ export class Peer {
     })
   }
 
-  /** The streams for messages count: they carry everything. */
+  /**
+   * Updates whether the peer is active. Only the message streams matter, because they can carry
+   * every message type.
+   */
   #updateActivity(): void {
     const isActive = this.#isReading && this.#writers.has('message')
     this.#metrics.setActive(isActive)

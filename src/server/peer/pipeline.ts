@@ -1,6 +1,6 @@
-// pipeline.ts: messages to a peer as requests of their own: POST /raft, a few at a time. The way
-// for a message while the peer has not dialled the stream for it, and the only way to one that is
-// no member yet.
+// `Pipeline` sends Raft messages to a peer as individual POST /raft requests, a few at a time. It
+// is the fallback while the peer has not dialed a stream, and the only way to reach a destination
+// that is not a member yet.
 
 import type { Clock } from '../../platform/clock.js'
 import type { Log } from '../../platform/log.js'
@@ -11,32 +11,38 @@ import type { PeerTlsSource, UrlPicker } from './peer-url.js'
 import { destroyAgents, newAgents, type PeerAgents, sendRequest } from './request.js'
 import type { PeerMetrics } from './traffic.js'
 
-/** As etcd: posts under way at a time, and messages that wait for one of them to end. */
+/** The limits on concurrent requests and on queued messages, as in etcd. */
 const concurrentPostsMax = 4
 const queuedMessagesMax = 64
-/** A peer that stands still must not hold the few posters until its connection dies. */
+/**
+ * The idle timeout of a request. Without it, a stalled peer would occupy the few request slots
+ * until its connections die.
+ */
 const postTimeoutMs = 10_000
 
-/** What all ways to one peer work with. */
+/** The settings and state that all connections to one peer share. */
 export interface PeerContext {
   readonly peerId: bigint
   readonly urls: UrlPicker
   readonly tls: PeerTlsSource | undefined
   readonly identity: () => PeerIdentity
   readonly dialTimeoutMs: number
-  /** No connection keeps the process alive. */
+  /** If true, connections do not keep the process alive. */
   readonly isBackground: boolean
   readonly clock: Clock
   readonly log: Log
   readonly metrics: PeerMetrics
-  /** The peer says that this member was removed from the cluster. */
+  /** Called when the peer reports that this member was removed from the cluster. */
   onRemoved(): void
 }
 
 export class Pipeline {
   readonly context: PeerContext
   readonly #onUnreachable: () => void
-  /** Shared with other short requests to the peer, which keep connections from idling out. */
+  /**
+   * The connection pools. They are shared with the `Prober`, whose requests keep the connections
+   * from idling out.
+   */
   readonly agents: PeerAgents = newAgents()
   readonly #abort = new AbortController()
   readonly #queue: Message[] = []
@@ -47,7 +53,7 @@ export class Pipeline {
     this.#onUnreachable = onUnreachable
   }
 
-  /** False: too many wait already, the message is dropped. */
+  /** Sends or queues a message. Returns false if it was dropped because the queue is full. */
   send(message: Message): boolean {
     if (this.#activePostCount < concurrentPostsMax) {
       void this.#postUntilEmpty(message)
@@ -58,14 +64,17 @@ export class Pipeline {
     return true
   }
 
-  /** Drops what waits and breaks off what is under way. */
+  /** Drops the queued messages and aborts the requests in progress. */
   close(): void {
     this.#queue.length = 0
     this.#abort.abort()
     destroyAgents(this.agents)
   }
 
-  /** Posts one message after the other, until none waits. Never rejects. */
+  /**
+   * Posts `first` and then queued messages, one at a time, until the queue is empty. It never
+   * rejects.
+   */
   async #postUntilEmpty(first: Message): Promise<void> {
     this.#activePostCount++
     let next: Message | undefined = first
@@ -93,7 +102,7 @@ export class Pipeline {
       }
       if (status === 403) onRemoved()
     } catch {
-      // As good as an answer that says no: raft tries again.
+      // A failed request is handled like an error status below, and Raft retries.
     }
     if (signal.aborted) return
     urls.reportFailure(url)

@@ -1,14 +1,14 @@
-// prober.ts: asks a peer now and then whether it is alive, once over a connection that is kept and
-// once over a new one. Nothing depends on the answers but lines in the log, for whoever looks for
-// the reason of trouble; the first kind also keeps the connections for messages from idling out.
+// `Prober` periodically checks the health and clock of a peer, over both a pooled connection and a
+// new one. The results are only diagnostic: they go to the log and the metrics. The pooled probe
+// also keeps the connections for messages from idling out.
 import type { Timer } from '../../platform/clock.js'
 import { formatMemberHex } from '../../storage/schema.js'
 import type { PeerContext } from './pipeline.js'
 import { operationTimeoutMs, type PeerAgents, sendRequest } from './request.js'
 
-/** As etcd. An idle connection is closed after 5 s. */
+/** The same interval as in etcd. It is below the 5 s after which an idle connection is closed. */
 const probeIntervalMs = 4_000
-/** Clocks further apart than this are worth a line. */
+/** A clock drift above this is logged as a warning. */
 const clockDriftMaxMs = 1_000
 
 export class Prober {
@@ -31,7 +31,7 @@ export class Prober {
     this.#abort.abort()
   }
 
-  /** Never rejects. */
+  /** Sends one probe, on a new connection if `agents` is undefined. It never rejects. */
   async #probe(agents: PeerAgents | undefined): Promise<void> {
     const { urls, tls, clock, metrics } = this.#context
     const { signal } = this.#abort
@@ -58,7 +58,7 @@ export class Prober {
     }
   }
 
-  /** @throws when the peer does not say that it is well */
+  /** Checks the body of a probe response. Throws if the peer does not report that it is healthy. */
   #onResponse(text: string): void {
     const { OK: isOk, Now: now } = JSON.parse(text) as { OK?: boolean; Now?: string }
     if (isOk !== true) throw new Error('the peer is not well')

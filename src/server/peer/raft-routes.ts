@@ -1,6 +1,6 @@
-// raft-routes.ts: what others send about raft: they dial streams, post messages and snapshots. The
-// order of the checks is etcd's, and so are the answers: a dialler decides by them whether to dial
-// again, and a member that was removed learns it here.
+// This module serves the Raft endpoints of the peer port, where peers open streams and post
+// messages and snapshots. The order of the checks and the responses match etcd's, because the
+// sender uses them to decide whether to redial and to learn that it was removed.
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Clock } from '../../platform/clock.js'
 import { type Message, MessageType } from '../../protocol/etcd/gen/raft.js'
@@ -27,7 +27,10 @@ import type { StreamKind } from './stream-reader.js'
 import type { PeerMetrics, PeerTraffic } from './traffic.js'
 import type { PeerHandlers } from './transport.js'
 
-/** As etcd 3.7: the message before a database holds the list of members and little else. */
+/**
+ * The same limit as in etcd 3.7. The message that precedes the database contains little more than
+ * the member list.
+ */
 const snapshotMessageBytesMax = 64 * 1024 * 1024
 
 export interface RaftRouteDeps {
@@ -35,7 +38,7 @@ export interface RaftRouteDeps {
   clock: Clock
   handlers: Pick<PeerHandlers, 'isRemoved' | 'receiveSnapshot' | 'step'>
   peer(id: bigint): Peer | undefined
-  /** Nothing is to be heard from this member. */
+  /** Returns whether traffic from member `id` must be dropped, to simulate a partition. */
   isPaused(id: bigint): boolean
   addRemote(id: bigint, urls: readonly string[]): void
   traffic: PeerTraffic
@@ -47,7 +50,7 @@ type RouteHandler = (
   response: ServerResponse,
 ) => unknown
 
-/** GET /raft/stream/KIND/ID */
+/** Serves GET /raft/stream/KIND/ID, whose response becomes the outgoing stream to member ID. */
 export const serveStream: RouteHandler = (deps, request, response) => {
   if (request.method !== 'GET') {
     sendMethodNotAllowed(response, 'GET')
@@ -69,7 +72,10 @@ export const serveStream: RouteHandler = (deps, request, response) => {
   }
 }
 
-/** What is asked for, or why it is refused. */
+/**
+ * Validates a stream request. Returns the requested stream, or the status and reason for rejecting
+ * it.
+ */
 function parseStreamRequest(
   deps: RaftRouteDeps,
   request: IncomingMessage,
@@ -94,7 +100,7 @@ function parseStreamRequest(
   return { peer, from, kind }
 }
 
-/** POST /raft */
+/** Serves POST /raft, which carries one Raft message. */
 export const serveMessage: RouteHandler = async (deps, request, response) => {
   if (!acceptPost(deps, request, response)) return
   const { handlers, clock, identity } = deps
@@ -113,7 +119,7 @@ export const serveMessage: RouteHandler = async (deps, request, response) => {
     return sendJsonError(response, 403, 'cannot process message from removed member')
   }
   if (message.to !== identity().localId) {
-    // Not 403: it would tell the sender that it was removed.
+    // Do not use 403, which the sender would take to mean that it was removed.
     closeAfterResponse(response)
     return sendError(response, 500, 'error processing raft message')
   }
@@ -123,7 +129,7 @@ export const serveMessage: RouteHandler = async (deps, request, response) => {
   sendResponse(response, 204, { body: '' })
 }
 
-/** POST /raft/snapshot */
+/** Serves POST /raft/snapshot, which carries a snapshot message followed by the database. */
 export const serveSnapshot: RouteHandler = async (deps, request, response) => {
   if (request.method === 'POST') closeAfterResponse(response)
   if (!acceptPost(deps, request, response)) return
@@ -157,7 +163,10 @@ export const serveSnapshot: RouteHandler = async (deps, request, response) => {
   sendResponse(response, 204, { body: '' })
 }
 
-/** Method, version and cluster; answers when one of them is wrong. */
+/**
+ * Checks the method, version and cluster ID, and registers the sender. If a check fails, sends the
+ * error response and returns false.
+ */
 function acceptPost(deps: RaftRouteDeps, request: IncomingMessage, response: ServerResponse) {
   if (request.method !== 'POST') {
     sendMethodNotAllowed(response, 'POST')
@@ -174,14 +183,20 @@ function acceptPost(deps: RaftRouteDeps, request: IncomingMessage, response: Ser
   return true
 }
 
-/** A member that the log does not name yet can be answered all the same. */
+/**
+ * Registers the sender as a remote, so that it can get responses before the local log lists it as a
+ * member.
+ */
 function registerSender({ handlers, addRemote }: RaftRouteDeps, request: IncomingMessage): void {
   const sender = parseSender(request.headers)
   if (sender === undefined || sender.urls.length === 0 || handlers.isRemoved(sender.id)) return
   addRemote(sender.id, sender.urls)
 }
 
-/** The message at the head of a snapshot, and what of the database came with it. @throws */
+/**
+ * Reads the message at the start of a snapshot body, and returns it with the database bytes already
+ * read. Throws if the message is invalid or truncated.
+ */
 async function readSnapshotMessage(chunks: AsyncGenerator<Buffer>) {
   let message: Message | undefined
   const feed = new ByteFeed(

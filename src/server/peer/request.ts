@@ -1,4 +1,5 @@
-// post.ts: one request to a peer with a body: its answer, or why there was none.
+// This module sends one HTTP request to a peer and collects the response, enforcing dial and idle
+// timeouts.
 import type { ClientRequest } from 'node:http'
 import http from 'node:http'
 import https from 'node:https'
@@ -7,7 +8,9 @@ import type { Clock, Timer } from '../../platform/clock.js'
 import { alertText, parseTlsAlert } from '../../protocol/grpc/tls/tls-alert.js'
 import { type PeerTlsSource, requestTarget } from './peer-url.js'
 
-/** An answer is a word or a list of members; what is longer comes from no peer. */
+/**
+ * A peer's response is a short text or a member list, so anything larger cannot come from a peer.
+ */
 const responseBytesMax = 16 * 1024 * 1024
 
 interface PeerHttpRequest {
@@ -15,18 +18,21 @@ interface PeerHttpRequest {
   path: string
   method: 'GET' | 'POST'
   headers: Readonly<Record<string, string>>
-  /** Sent piece by piece as fast as the peer takes it. */
+  /** The request body. An iterable is streamed as fast as the peer reads it. */
   body: Uint8Array | AsyncIterable<Uint8Array>
   tls: PeerTlsSource | undefined
-  /** Keeps connections for later requests; undefined: one of its own. */
+  /** The connection pools to use, or undefined for a dedicated connection. */
   agents: PeerAgents | undefined
   clock: Clock
-  /** How long nothing may move, in either direction. */
+  /** The request fails if no data moves in either direction for this long. */
   idleMs: number
-  /** By when a new connection must stand, with its TLS handshake. Absent: `idleMs` covers that. */
+  /**
+   * The timeout for establishing a new connection, including its TLS handshake. If it is absent,
+   * only `idleMs` applies.
+   */
   dialMs?: number
   signal?: AbortSignal
-  /** Called when something has moved. */
+  /** Called whenever a chunk of the request or response body is transferred. */
   onProgress?(): void
 }
 
@@ -36,7 +42,7 @@ export interface PeerResponse {
   body: Buffer
 }
 
-/** Connections that outlive a request, one pool for each scheme. */
+/** The pools of keep-alive connections to a peer, one for each URL scheme. */
 export interface PeerAgents {
   http: http.Agent
   https: https.Agent
@@ -51,7 +57,10 @@ export function destroyAgents(agents: PeerAgents): void {
   agents.https.destroy()
 }
 
-/** @throws when no whole answer came, for whatever reason */
+/**
+ * Sends a request and returns the complete response, whatever its status. Throws if no complete
+ * response arrives.
+ */
 export async function sendRequest(params: PeerHttpRequest): Promise<PeerResponse> {
   const { clock, idleMs, dialMs, signal, onProgress } = params
   signal?.throwIfAborted()
@@ -68,7 +77,8 @@ export async function sendRequest(params: PeerHttpRequest): Promise<PeerResponse
   const dialTimer = dialMs === undefined ? undefined : startDialTimer(request, { clock, dialMs })
   try {
     const pendingResponse = readResponse(request, touch)
-    // The answer may come before all is sent, and then decides; a broken body breaks the request.
+    // A response that arrives before the body is fully sent is final. An error from the body
+    // destroys the request, which rejects the response.
     await Promise.race([writeBody(request, params.body, touch), pendingResponse])
     return await pendingResponse
   } finally {
@@ -98,7 +108,10 @@ function openRequest({
   return (isTls ? https : http).request({ ...options, agent, method, headers: allHeaders })
 }
 
-/** A peer may take a connection and never answer the handshake: those bytes were lost. */
+/**
+ * Destroys the request if connecting takes longer than `dialMs`. If packets are lost, a peer can
+ * accept a connection and never complete the handshake.
+ */
 function startDialTimer(
   request: http.ClientRequest,
   { clock, dialMs }: { clock: Clock; dialMs: number },
@@ -129,12 +142,12 @@ async function writeBody(
     touch()
     request.end()
   } catch (error) {
-    // Without a proper end the receiver knows that this was not all.
+    // Destroy the request instead of ending it, so that the receiver knows the body is incomplete.
     request.destroy(error as Error)
   }
 }
 
-/** Resolves when there is room again, or never will be. */
+/** Resolves when the request can accept more data or has closed. */
 function waitForDrain(request: http.ClientRequest): Promise<void> {
   return new Promise((resolve) => {
     const done = () => {
@@ -169,12 +182,12 @@ function readResponse(request: http.ClientRequest, touch: () => void): Promise<P
   })
 }
 
-/** As etcd: how long one read or one write on a connection between members may take. */
+/** The timeout for one read or write on a connection between members, as in etcd. */
 export const operationTimeoutMs = 5_000
 
 /**
- * Ends what has shown no progress for a while. Progress only notes the time, so that it may be
- * told for every piece of data; one timer at a time is set.
+ * Calls `onIdle` when `touch` has not been called for `limitMs`. `touch` only records the time and
+ * does not reset the timer, so it is cheap enough to call for every chunk.
  */
 export class IdleTimeout {
   readonly #clock: Clock
@@ -207,9 +220,10 @@ export class IdleTimeout {
 }
 
 /**
- * Why a request to a peer failed, in etcd's words where the reason is this member's certificate:
- * people search logs for them. A server learns of a certificate when the handshake is already over
- * for the client. Go's then sends an alert, Node's hangs up.
+ * Rewrites a request error to etcd's text if the peer rejected this member's certificate, because
+ * operators search logs for that text. A server checks the client's certificate only after the
+ * client has finished its handshake. A Go server then sends a TLS alert, whereas a Node server just
+ * closes the connection.
  */
 export function translateRequestError(request: ClientRequest, error: NodeJS.ErrnoException): Error {
   const alert =
@@ -217,7 +231,10 @@ export function translateRequestError(request: ClientRequest, error: NodeJS.Errn
   return alert === undefined ? error : new Error(alertText(alert), { cause: error })
 }
 
-/** Right after the handshake. A connection that served before may have ended for any reason. */
+/**
+ * Returns whether the peer closed a new TLS connection right after the handshake. A reused
+ * connection may have closed for any reason.
+ */
 function isClosedAfterHandshake(
   { socket, reusedSocket }: ClientRequest,
   { code }: NodeJS.ErrnoException,

@@ -1,10 +1,12 @@
-// snapshot-sender.ts: a snapshot to a peer: POST /raft/snapshot, the message and then the database,
-// as fast as the peer takes it. One at a time to each peer: raft asks again for what it needs.
+// `SnapshotSender` sends a snapshot to a peer with POST /raft/snapshot: the Raft message, then the
+// database, as fast as the peer reads it. It sends one snapshot at a time and fails any other,
+// because Raft retries if it still needs one.
 //
-// A peer may be silent for minutes because it writes a large file to a slow disk, or because it was
-// cut off. When it was, the connection may never get going again, or only after a pause as long as
-// the cut, while the peer is back and waits. So a transfer that stood still from the moment when
-// the streams of the peer broke until they are up again is ended, and raft begins another one.
+// A peer may be unresponsive for minutes, either because it is writing a large file to a slow disk
+// or because of a partition. After a partition, the connection may never recover, or only after a
+// delay as long as the partition, although the peer is back. A transfer that made no progress
+// between the loss and the recovery of the peer's streams is therefore aborted, and Raft starts a
+// new one.
 import type { Message } from '../../protocol/etcd/gen/raft.js'
 import { formatMemberHex } from '../../storage/schema.js'
 import { identityHeaders } from './identity.js'
@@ -13,16 +15,21 @@ import type { PeerContext } from './pipeline.js'
 import { sendRequest } from './request.js'
 import type { SnapshotBody } from './transport.js'
 
-/** As etcd's limit for a whole request: a peer that syncs a large file says nothing meanwhile. */
+/**
+ * The same as etcd's timeout for a whole request. A peer sends nothing while it syncs a large file.
+ */
 const snapshotIdleMs = 5 * 60 * 1000
-/** For a peer that is back to go on by itself: it may only have been busy. */
+/**
+ * The time that a transfer gets to resume after the peer reconnects, in case the peer was only
+ * busy.
+ */
 const resumeGraceMs = 500
 
 export class SnapshotSender {
   readonly #context: PeerContext
   readonly #onDone: (ok: boolean) => void
   #abort: AbortController | undefined
-  /** Nothing of it has moved since the peer was last heard. */
+  /** Whether the transfer has made no progress since the peer's stream was lost. */
   #mayBeStalled = false
 
   constructor(context: PeerContext, onDone: (ok: boolean) => void) {
@@ -30,7 +37,7 @@ export class SnapshotSender {
     this.#onDone = onDone
   }
 
-  /** Never rejects: how it went is told to onDone. */
+  /** Sends a snapshot. It never rejects; the outcome is reported to `onDone`. */
   async send(message: Message, database: SnapshotBody): Promise<void> {
     const { peerId, log, clock, metrics } = this.#context
     if (this.#abort !== undefined) {
@@ -59,17 +66,20 @@ export class SnapshotSender {
     this.#onDone(error === undefined)
   }
 
-  /** Breaks off what is under way. */
+  /** Aborts the transfer in progress, if any. */
   cancel(): void {
     this.#abort?.abort()
   }
 
-  /** The peer is heard no more. */
+  /** Called when the stream from the peer is lost. */
   onPeerLost(): void {
     this.#mayBeStalled = this.#abort !== undefined
   }
 
-  /** The peer is heard again. */
+  /**
+   * Called when the stream from the peer is back. Aborts a stalled transfer unless it resumes
+   * within `resumeGraceMs`.
+   */
   onPeerReconnected(): void {
     const abort = this.#abort
     if (!this.#mayBeStalled) return
@@ -82,7 +92,7 @@ export class SnapshotSender {
     const { urls, tls, identity, clock, dialTimeoutMs: dialMs } = this.#context
     const url = urls.pick()
     const headers = { ...identityHeaders(identity()), 'Content-Type': 'application/octet-stream' }
-    // Its own connection: a long body must not be in the way of short messages.
+    // Use a dedicated connection, so that the long body does not block short messages.
     const target = { url, path: '/raft/snapshot', method: 'POST', tls, agents: undefined } as const
     const onProgress = () => {
       this.#mayBeStalled = false
@@ -100,7 +110,10 @@ export class SnapshotSender {
   }
 }
 
-/** @throws when the database is not as long as was said: the receiver must not take it for whole */
+/**
+ * Yields the message and then the database. Throws if the database does not have its declared size,
+ * so that the receiver does not accept it as complete.
+ */
 async function* snapshotBody(message: Message, database: SnapshotBody): AsyncIterable<Uint8Array> {
   yield Buffer.concat(encodeFramed(message))
   let bytes = 0

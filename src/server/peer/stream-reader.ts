@@ -1,6 +1,6 @@
-// stream-reader.ts: the receiving end of a stream: dials a peer, reads until the connection breaks
-// or falls silent, and dials again, for as long as the peer is a member. Only one answer ends it
-// for good: that this member was removed.
+// `StreamReader` is the receiving end of a Raft stream. It dials a peer, reads until the connection
+// breaks or goes idle, and redials for as long as the peer is a member. The only response that
+// stops it permanently is 410, which means that this member was removed.
 import http from 'node:http'
 import https from 'node:https'
 import type { Timer } from '../../platform/clock.js'
@@ -11,16 +11,20 @@ import { requestTarget } from './peer-url.js'
 import type { PeerContext } from './pipeline.js'
 import { IdleTimeout, operationTimeoutMs, translateRequestError } from './request.js'
 
-/** As etcd: the least time between two attempts. */
+/** The minimum time between two dial attempts, as in etcd. */
 const redialIntervalMs = 100
-/** A reason may hold text of a peer, so there may be any number of them. */
+/**
+ * Limits `#loggedReasons`. A reason can include text from the peer, so the number of distinct
+ * reasons is unbounded.
+ */
 const loggedReasonsMax = 16
 
+/** The type of a Raft stream: 'msgapp' carries only appends, and 'message' carries any message. */
 export type StreamKind = 'message' | 'msgapp'
 
 interface StreamReaderDeps extends PeerContext {
   kind: StreamKind
-  /** For each connection a new one: nothing is remembered across them. */
+  /** Creates the parser for a new connection. No parser state carries over between connections. */
   newParser(): ByteParser
   onUp(): void
   onDown(): void
@@ -31,9 +35,15 @@ export class StreamReader {
   #request: http.ClientRequest | undefined
   #redialTimer: Timer | undefined
   #isStopped = true
-  /** Why dialling failed since it last worked, each reason told once and not ten times a second. */
+  /**
+   * The failure reasons logged since the last successful dial. Each is logged once rather than ten
+   * times a second.
+   */
   readonly #loggedReasons = new Set<string>()
-  /** Until it has, it may just not have been started yet. */
+  /**
+   * Whether the peer has ever responded. Until then it may just not have started, so failures are
+   * not logged as warnings.
+   */
   #hasResponded = false
 
   constructor(deps: StreamReaderDeps) {
@@ -71,7 +81,7 @@ export class StreamReader {
     try {
       request = this.#openRequest(url)
     } catch (error) {
-      // A member may be told to be at a text that is no URL, until it is told better.
+      // A member's peer URL may be invalid until it is updated, so keep retrying.
       setFailureReason((error as Error).message)
       scheduleRedial()
       return
@@ -95,7 +105,7 @@ export class StreamReader {
     const path = `/raft/stream/${kind}/${formatMemberHex(localIdentity.localId)}`
     const { isTls, options } = requestTarget(url, path, tls)
     const headers = { ...identityHeaders(localIdentity), [headerName.to]: formatMemberHex(peerId) }
-    // A stream has a connection of its own, so none is kept for others.
+    // A stream needs a dedicated connection, so do not use a pool.
     const request = (isTls ? https : http).get({ ...options, headers, agent: false })
     request.setNoDelay(true)
     if (isBackground) request.on('socket', (socket) => socket.unref())

@@ -1,20 +1,28 @@
-// stream-writer.ts: the sending end of a stream that a peer has dialled: the body of a response
-// that never ends. Messages of one turn go out together. While the peer is slow they wait, up to a
-// limit; a write that takes too long ends the stream, and the peer dials again.
+// `StreamWriter` is the sending end of a Raft stream: the endless body of the response to a peer's
+// stream request. Messages queued in the same tick are written together. While the peer is slow
+// they are queued, up to a limit. A write that blocks for too long ends the stream, and the peer
+// redials.
 import type { ServerResponse } from 'node:http'
 import type { Clock, Timer } from '../../platform/clock.js'
 import type { Message } from '../../protocol/etcd/gen/raft.js'
 import type { StreamEncoder } from './message-stream.js'
 import { operationTimeoutMs } from './request.js'
 
-// Taken now: fake timers that a test puts in its place later are to stop the test's code alone.
+// Captured at load time, so that fake timers installed later by a test affect only the test's own
+// code.
 const { queueMicrotask } = globalThis
 
-/** As etcd: a third of what the other end waits for before it gives up. */
+/** The interval between link heartbeats: a third of the reader's idle timeout, as in etcd. */
 export const heartbeatIntervalMs = operationTimeoutMs / 3
-/** As etcd: messages that wait for a slow peer. More would be old news when they arrive. */
+/**
+ * The maximum number of messages queued for a slow peer, as in etcd. Any more would be stale on
+ * arrival.
+ */
 const queueMax = 4096
-/** Encoded at once; what is more waits as messages, which share their entries with the log. */
+/**
+ * The number of bytes encoded per write. The rest stays queued as messages, which share their
+ * entries with the log.
+ */
 const writeBatchBytes = 1024 * 1024
 
 interface StreamWriterDeps {
@@ -22,7 +30,10 @@ interface StreamWriterDeps {
   encoder: StreamEncoder
   clock: Clock
   onSent(bytes: number): void
-  /** The stream ended, not by end(); messages that were not written are lost. */
+  /**
+   * Called when the stream ends other than through `end`, with the number of queued messages that
+   * were lost.
+   */
   onLost(lostCount: number): void
 }
 
@@ -32,7 +43,7 @@ export class StreamWriter {
   #queue: Message[] = []
   #isFlushScheduled = false
   #isClosed = false
-  /** Set while the connection takes no more. */
+  /** The write timeout, which is set only while the connection is applying backpressure. */
   #blockedTimer: Timer | undefined
 
   constructor(deps: StreamWriterDeps) {
@@ -52,7 +63,7 @@ export class StreamWriter {
     response.on('error', () => response.destroy())
   }
 
-  /** False: too many wait already, the message is dropped. */
+  /** Queues a message. Returns false if it was dropped because the queue is full. */
   send(message: Message): boolean {
     if (this.#queue.length >= queueMax) return false
     this.#queue.push(message)
@@ -63,7 +74,10 @@ export class StreamWriter {
     return true
   }
 
-  /** Ends the body as a whole one, unless the peer does not take it; what waits is dropped. */
+  /**
+   * Ends the response cleanly, or destroys it if the peer is not reading. Queued messages are
+   * dropped.
+   */
   end(): void {
     if (this.#isClosed) return
     const isBlocked = this.#blockedTimer !== undefined
@@ -72,7 +86,7 @@ export class StreamWriter {
     else this.#deps.response.end()
   }
 
-  /** Breaks the connection, as if it had failed. */
+  /** Destroys the connection, as if it had failed. */
   destroy(): void {
     this.#deps.response.destroy()
   }

@@ -1,17 +1,17 @@
-// traffic.ts: what goes to and comes from each peer, counted where it passes. The names that the
-// figures have for Prometheus are in metrics/peers.ts.
+// This module holds the traffic counters for each peer, which the transport updates as it sends and
+// receives. `registerPeerMetrics` exposes them to Prometheus.
 import { exponentialBuckets, Histogram } from '../metrics/registry.js'
 
 export class PeerMetrics {
-  /** Of messages, signs of life and snapshots, as they were handed to the connection. */
+  /** The bytes of messages, link heartbeats and snapshots that were written to a connection. */
   sentBytes = 0
   receivedBytes = 0
-  /** Messages that were dropped, or lost with a connection. */
+  /** The number of messages that were dropped or lost with a connection. */
   sentFailures = 0
-  /** Connections of which nothing more could be understood. */
+  /** The number of connections that were closed because their data could not be parsed. */
   receivedFailures = 0
   readonly roundTripSeconds = new Histogram(exponentialBuckets(0.0001, 16))
-  /** Messages go both ways. */
+  /** Whether messages flow in both directions. */
   isActive = false
   disconnections = 0
   readonly snapshotsSent = new SnapshotMetrics()
@@ -29,7 +29,7 @@ export class SnapshotMetrics {
   failures = 0
   readonly seconds = new Histogram(exponentialBuckets(0.1, 10))
 
-  /** To be called when it is over. */
+  /** Records the start of a transfer and returns the function to call when it ends. */
   start(startedMs: number): (endedMs: number, isSuccess: boolean) => void {
     this.inflight++
     return (endedMs, isSuccess) => {
@@ -44,6 +44,7 @@ export class SnapshotMetrics {
   }
 }
 
+/** The `PeerMetrics` of every peer, created on first use. */
 export class PeerTraffic {
   readonly #byId = new Map<bigint, PeerMetrics>()
 

@@ -1,6 +1,7 @@
-// transport.ts: how members reach each other, as the rest of the server sees it. Messages go out
-// without waiting and may be lost: raft survives loss, not a loop that stands still. What comes in
-// goes to the handlers. The protocol underneath is etcd's, so a peer may be a real etcd.
+// `PeerTransport` is the interface through which the server communicates with other members.
+// Sending never blocks and messages may be lost, because Raft tolerates loss but not a stalled
+// loop. Incoming traffic goes to the `PeerHandlers`. The wire protocol is etcd's, so a peer may be
+// a real etcd.
 import type { Message } from '../../protocol/etcd/gen/raft.js'
 import type { ListenTarget } from '../../protocol/grpc/server/server.js'
 import type { MemberRecord } from '../../storage/schema.js'
@@ -10,22 +11,34 @@ export interface PeerTransport {
   updatePeer(id: bigint, urls: readonly string[]): void
   removePeer(id: bigint): void
   removeAll(): void
-  /** A destination that is no member here yet; used until the log says that it is. */
+  /**
+   * Adds a destination that the local log does not list as a member yet. It is used until `addPeer`
+   * replaces it.
+   */
   addRemote(id: bigint, urls: readonly string[]): void
-  /** Returns at once and never throws; what cannot go out is dropped and reported. */
+  /**
+   * Returns immediately and never throws. A message that cannot be sent is dropped and reported to
+   * `reportUnreachable`.
+   */
   send(messages: readonly Message[]): void
-  /** Streams a database behind a MsgSnap; how it went comes back through reportSnapshot. */
+  /** Sends a MsgSnap followed by the database. The outcome is reported to `reportSnapshot`. */
   sendSnapshot(message: Message, database: SnapshotBody): void
-  /** Clock time since which the streams of a peer are up; undefined while they are not. */
+  /**
+   * Returns the clock time since which a peer's streams have been connected, or undefined while
+   * they are not.
+   */
   activeSince(id: bigint): number | undefined
   listen(address: ListenTarget): Promise<{ port: number }>
-  /** For tests of partitions: drops everything to and from a peer until resumed. */
+  /**
+   * Drops all traffic to and from a peer until `resume` is called. Tests use it to simulate
+   * partitions.
+   */
   pause(id: bigint): void
   resume(id: bigint): void
   close(): Promise<void>
 }
 
-/** A database front to back; the receiver gets exactly `sizeBytes`. */
+/** The database to send with a snapshot. `chunks` must yield exactly `sizeBytes` bytes. */
 export interface SnapshotBody {
   readonly sizeBytes: number
   chunks(): AsyncIterable<Buffer>
@@ -34,7 +47,7 @@ export interface SnapshotBody {
 /** Public format: the body of `GET /version`, on the client port and on the peer port. */
 export interface VersionJson {
   etcdserver: string
-  /** `not_decided` before the cluster has a version. */
+  /** The cluster version, or `not_decided` before the cluster has one. */
   etcdcluster: string
   storage: string
 }
@@ -43,7 +56,10 @@ export interface LeaseTtl {
   ttlSeconds: number
   remainingSeconds: number
   keys: readonly Buffer[]
-  /** Of the leader's store when it looked; 0: the leader is an etcd, which does not say. */
+  /**
+   * The revision of the leader's store at the time of the lookup. It is 0 if the leader is an etcd,
+   * which does not report it.
+   */
   revision: number
 }
 
@@ -54,26 +70,44 @@ export interface PeerHashKv {
   hashRevision: number
 }
 
-/** What a member does with what others tell or ask it. */
+/**
+ * The callbacks through which the transport passes incoming messages, requests and delivery reports
+ * to the member.
+ */
 export interface PeerHandlers {
   step(message: Message): void
   isRemoved(id: bigint): boolean
   isKnown(id: bigint): boolean
   reportUnreachable(id: bigint): void
   reportSnapshot(id: bigint, ok: boolean): void
-  /** Others say that this member is no longer one of them. */
+  /** Called when a peer reports that this member was removed from the cluster. */
   onRemoved(): void
-  /** Saves the database that follows a MsgSnap; the transport steps the message afterwards. */
+  /**
+   * Saves the database that follows a MsgSnap. The transport passes the message to `step`
+   * afterwards.
+   */
   receiveSnapshot(message: Message, body: AsyncIterable<Buffer>): Promise<void>
   members(): readonly MemberRecord[]
   version(): VersionJson
-  /** The cluster is to go one minor version down: what a member asks that wants to join. */
+  /**
+   * Returns whether the cluster is being downgraded by one minor version. Joining members query
+   * this.
+   */
   isDowngradeEnabled(): boolean
-  /** @throws EtcdError as MemberPromote does */
+  /**
+   * Promotes a learner and returns the new member list.
+   * @throws EtcdError with the same codes as MemberPromote
+   */
   promote(id: bigint): Promise<readonly MemberRecord[]>
-  /** Undefined: no such lease. @throws EtcdError when this member does not lead */
+  /**
+   * Renews a lease and returns its TTL in seconds, or undefined if it does not exist.
+   * @throws EtcdError if this member is not the leader
+   */
   renewLease(id: bigint): Promise<number | undefined>
   leaseTimeToLive(id: bigint, keys: boolean): Promise<LeaseTtl | undefined>
-  /** @throws EtcdError compacted, futureRevision */
+  /**
+   * Hashes the key-value store at `revision`.
+   * @throws EtcdError compacted, futureRevision
+   */
   hashKv(revision: number): Promise<PeerHashKv>
 }

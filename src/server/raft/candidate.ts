@@ -1,28 +1,39 @@
-// candidate.ts: a member that asks for votes.
+// This module implements the Raft candidate and pre-candidate roles: starting an election and
+// counting its votes.
 //
-// A pre-candidate asks whether it would win before it raises its term: a member
-// that was cut off then cannot force the others into a new term (raft
-// dissertation, 9.6). A transfer of leadership skips that, and the patience of
-// members who still hear their leader, by the word in the context of the vote.
+// A pre-candidate checks whether it would win before it increments its term, so a member that was
+// partitioned cannot force the others into a new term (Raft dissertation, 9.6). A leadership
+// transfer skips the pre-vote. Its vote requests carry `campaignTransfer` as their context, which
+// makes members vote even though they are still in contact with their leader.
 import { type Message, MessageType } from '../../protocol/etcd/gen/raft.js'
 import { describeId } from './describe.js'
 import { handleLeaderMessage } from './follower.js'
 import { becomeLeader } from './leader.js'
 import { noMember, type Raft } from './raft.js'
 
-/** Context of a vote request that the leader itself asked for. Part of the protocol. */
+/**
+ * The context of a vote request that is part of a leadership transfer. The value is fixed by etcd's
+ * protocol.
+ */
 export const campaignTransfer = Buffer.from('CampaignTransfer')
 
+/**
+ * The kind of election to start: a pre-vote, a regular election, or one requested by a leadership
+ * transfer.
+ */
 export type CampaignType = 'preElection' | 'election' | 'transfer'
 
-/** Starts an election, if this member may. */
+/**
+ * Starts an election, unless this member already leads or is not eligible. It corresponds to `hup`
+ * in etcd's raft.
+ */
 export function campaignIfEligible(raft: Raft, campaignType: CampaignType): void {
   if (raft.role === 'leader') return
   if (!raft.canCampaign()) {
     raft.trace?.('is no voter, does not campaign')
     return
   }
-  // Such a change might say that it is no voter any more.
+  // The unapplied change might remove this member from the voters.
   if (raft.log.hasUnappliedConfChange(raft.config.messageBytesMax)) {
     raft.trace?.('has a membership change to apply, does not campaign')
     return
@@ -30,7 +41,10 @@ export function campaignIfEligible(raft: Raft, campaignType: CampaignType): void
   startCampaign(raft, campaignType)
 }
 
-/** False: the proposal in the message was dropped. */
+/**
+ * Handles a message as a candidate or pre-candidate. Returns false if the message was a proposal
+ * and was dropped.
+ */
 export function stepCandidate(raft: Raft, message: Message): boolean {
   switch (message.type) {
     case MessageType.MsgProp:
@@ -38,12 +52,13 @@ export function stepCandidate(raft: Raft, message: Message): boolean {
     case MessageType.MsgApp:
     case MessageType.MsgHeartbeat:
     case MessageType.MsgSnap:
-      // Somebody else won this term.
+      // Another member won the election for this term.
       raft.becomeFollower(message.term, message.from)
       handleLeaderMessage(raft, message)
       return true
     case MessageType.MsgVoteResp:
-      // Answers to the pre-campaign may still come in; they are no votes.
+      // Pre-vote responses may still arrive and must not count as votes, so each role counts only
+      // its own type.
       if (raft.role === 'candidate') countVote(raft, message.from, !message.reject)
       return true
     case MessageType.MsgPreVoteResp:
@@ -54,6 +69,7 @@ export function stepCandidate(raft: Raft, message: Message): boolean {
   }
 }
 
+/** Records a vote or pre-vote, and changes this member's role if that decides the election. */
 export function countVote(raft: Raft, from: bigint, granted: boolean): void {
   const result = raft.tracker.recordVote(from, granted)
   raft.trace?.(
@@ -67,7 +83,7 @@ export function countVote(raft: Raft, from: bigint, granted: boolean): void {
 
 function startCampaign(raft: Raft, campaignType: CampaignType): void {
   if (campaignType === 'preElection') {
-    // Neither term nor vote change: to ask binds nobody.
+    // A pre-vote is not binding, so neither the term nor the vote changes.
     raft.tracker.resetVotes()
     raft.leader = noMember
     raft.role = 'preCandidate'

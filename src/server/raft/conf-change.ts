@@ -1,18 +1,20 @@
-// conf-change.ts: who belongs to the cluster after a change.
+// This module computes the cluster's voters and learners after a Raft configuration change.
 //
-// Changes go one at a time (raft dissertation, chapter 4): the old and the new
-// set of voters then differ in one member, so a majority of the one and a
-// majority of the other always share a member, and no joint phase is needed.
+// Changes are made one at a time (Raft dissertation, chapter 4). The old and new sets of voters
+// then differ by one member, so their majorities always overlap and joint consensus is not needed.
 import { strict as assert } from 'node:assert'
 import { type ConfChange, ConfChangeType, ConfState } from '../../protocol/etcd/gen/raft.js'
 
-/** Both ascending, and no id in both. */
+/** The member IDs of a cluster. Both lists are sorted in ascending order, and no ID is in both. */
 export interface Membership {
   readonly voters: readonly bigint[]
   readonly learners: readonly bigint[]
 }
 
-/** A change of node 0 was refused by the application: it has no effect. */
+/**
+ * Returns the membership that results from `change`. A `node_id` of 0 marks a change that the
+ * application rejected, which has no effect.
+ */
 export function membershipAfterChange(current: Membership, change: ConfChange): Membership {
   const id = change.node_id
   if (id === 0n || change.type === ConfChangeType.ConfChangeUpdateNode) return current
@@ -27,6 +29,7 @@ export function membershipAfterChange(current: Membership, change: ConfChange): 
   return { voters: sortedIds(voters), learners: sortedIds(learners) }
 }
 
+/** Converts a stored `ConfState` to a `Membership`. Joint configurations are not supported. */
 export function membershipFromConfState(state: ConfState): Membership {
   assert(
     state.voters_outgoing.length === 0 && state.learners_next.length === 0,

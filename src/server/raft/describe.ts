@@ -1,13 +1,14 @@
-// describe.ts: the one textual form of everything in raft, for traces, script
-// goldens and the simulator.
+// This module formats Raft messages, entries and state as text for traces, golden files and the
+// simulator.
 //
 //     1->2 MsgApp term=2 log=1/4 commit=4 [2/5 "put"]
 //
-// `log=1/4` is a position: term 1, index 4. An entry is position and data: text,
-// else hexadecimal, an empty one ∅. Ids are hexadecimal, as in all of etcd.
+// `log=1/4` is a log position: term 1, index 4. An entry is printed as its position and its data.
+// Data appears as text if it is printable, otherwise in hexadecimal, and as ∅ if it is empty. IDs
+// are hexadecimal, as everywhere in etcd.
 import * as raft from '../../protocol/etcd/gen/raft.js'
 
-/** Longer data is cut, so that a line stays a line. */
+/** Longer data is truncated to keep trace lines short. */
 const dataBytesMax = 48
 
 const enumNameLookup = (names: Readonly<Record<string, number>>): ((value: number) => string) => {

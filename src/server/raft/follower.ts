@@ -1,7 +1,8 @@
-// follower.ts: a member that takes what its leader sends.
+// This module implements the Raft follower role: it handles appends, heartbeats and snapshots from
+// the leader, and forwards requests to it.
 //
-// A candidate that meets a leader of its own term comes here too, after it gave
-// up. Every answer leaves with the Ready that holds what it promises.
+// A candidate that receives a message from the leader of its own term steps down and then also uses
+// this code. Every response is sent with the `Ready` that persists the state it acknowledges.
 import { strict as assert } from 'node:assert'
 import { type Message, MessageType } from '../../protocol/etcd/gen/raft.js'
 import { membershipFromConfState } from './conf-change.js'
@@ -9,7 +10,10 @@ import { describeSnapshot } from './describe.js'
 import { noMember, type Raft } from './raft.js'
 import { emptyConfState, snapshotMetadata } from './storage.js'
 
-/** False: the proposal in the message was dropped. */
+/**
+ * Handles a message as a follower. Returns false if it was a request for the leader and was dropped
+ * because no leader is known.
+ */
 export function stepFollower(raft: Raft, message: Message): boolean {
   switch (message.type) {
     case MessageType.MsgProp:
@@ -31,7 +35,7 @@ export function stepFollower(raft: Raft, message: Message): boolean {
   }
 }
 
-/** An append, a heartbeat or a snapshot from the leader of this term. */
+/** Handles an append, a heartbeat or a snapshot from the leader of the current term. */
 export function handleLeaderMessage(raft: Raft, message: Message): void {
   raft.electionElapsed = 0
   raft.leader = message.from
@@ -45,7 +49,8 @@ function handleAppend(raft: Raft, message: Message): void {
   const { from: to, index, logTerm } = message
   const type = MessageType.MsgAppResp
   if (index < log.committed) {
-    // Late or repeated. Everything up to the commit index agrees with any leader.
+    // The append is delayed or duplicated. The log matches that of any leader up to the commit
+    // index.
     raft.send({ type, to, index: log.committed })
     return
   }
@@ -58,23 +63,25 @@ function handleAppend(raft: Raft, message: Message): void {
     raft.send({ type, to, index: lastMatchingIndex })
     return
   }
-  // The leader's log has terms of at most logTerm up to index. Entries here with
-  // higher terms cannot be in it, so the hint jumps over them all at once.
+  // Up to `index`, the leader's log has no term above `logTerm`. Local entries with higher terms
+  // cannot match, so the hint skips all of them at once.
   const hint = log.lastIndexWithTermAtMost(Math.min(index, log.lastIndex()), logTerm)
   raft.trace?.(`has no ${logTerm}/${index}, may agree up to ${hint.term}/${hint.index}`)
   raft.send({ type, to, index, reject: true, rejectHint: hint.index, logTerm: hint.term })
 }
 
 function handleHeartbeat(raft: Raft, message: Message): void {
-  // The leader never names a commit beyond what this member acknowledged.
+  // The leader never sends a commit index beyond what this member has acknowledged.
   raft.log.commitTo(message.commit)
-  // The context is the leader's, whatever its version keeps in it: back as it came.
+  // The context is opaque and its content depends on the leader's version, so it is echoed
+  // unchanged.
   raft.send({ type: MessageType.MsgHeartbeatResp, to: message.from, context: message.context })
 }
 
 function handleSnapshot(raft: Raft, message: Message): void {
   restoreSnapshot(raft, message)
-  // Taken or not: up to the commit index, and no further for certain, all agree.
+  // Whether or not the snapshot was restored, the log is known to match only up to the commit
+  // index.
   raft.send({ type: MessageType.MsgAppResp, to: message.from, index: raft.log.committed })
 }
 
@@ -89,7 +96,7 @@ function restoreSnapshot(raft: Raft, { snapshot }: Message): void {
     return
   }
   if (log.matches({ index, term })) {
-    // Nothing is missing here: only the news that it is committed.
+    // The log already has every entry of the snapshot, so only the commit index needs to advance.
     log.commitTo(index)
     raft.trace?.(`has all of ${describeSnapshot(snapshot)}`)
     return

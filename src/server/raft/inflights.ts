@@ -1,18 +1,19 @@
-// inflights.ts: appends on their way to one member, so that a slow one is not flooded.
+// `Inflights` tracks the unacknowledged appends that a Raft leader has sent to one member, so that
+// a slow member is not flooded.
 //
-// A ring of the last index in each append, in the order of sending, with what its entries take. An
-// answer for index i settles all appends up to i, because a log has no holes.
+// It is a ring buffer of the last index and the size of each append, in the order sent. A response
+// for index i acknowledges all appends up to i, because a log has no gaps.
 //
 //     start=2 count=3     [ 12 |  . |  7 |  9 ]     oldest 7, newest 12
 //
-// The window is full when it holds so many appends, or so many bytes: many small ones need the
-// first limit, few large ones the second. The append that reaches the limit is still let in, so
-// that one of any size can go.
+// The window is full when it reaches either `countMax`, which limits many small appends, or
+// `bytesMax`, which limits a few large ones. The append that crosses the byte limit is still
+// accepted, so that an append of any size can be sent.
 import { strict as assert } from 'node:assert'
 
 export interface InflightLimits {
   countMax: number
-  /** Of entries, as entryBytes() counts them. */
+  /** The maximum total size of the entries in flight, as measured by `entryBytes`. */
   bytesMax: number
 }
 
@@ -33,7 +34,7 @@ export class Inflights {
     return this.count === this.#limits.countMax || this.#bytes >= this.#limits.bytesMax
   }
 
-  /** Indexes must not fall from one call to the next. */
+  /** Records an append that was sent. `lastIndex` must not decrease from one call to the next. */
   add(lastIndex: number, bytes: number): void {
     assert(!this.isFull, `${this.count} appends are in flight, no room for ${lastIndex}`)
     this.#ring[(this.#start + this.count) % this.#limits.countMax] = { lastIndex, bytes }
@@ -41,7 +42,7 @@ export class Inflights {
     this.#bytes += bytes
   }
 
-  /** Settles every append whose last index is at most `index`. */
+  /** Frees every append whose last index is at most `index`. */
   freeUpTo(index: number): void {
     let oldest = this.#ring[this.#start]
     while (this.count > 0 && oldest !== undefined && oldest.lastIndex <= index) {

@@ -1,9 +1,9 @@
-// leader.ts: a member that orders proposals and brings them to the others.
+// This module implements the Raft leader role: it orders proposals, replicates them, advances the
+// commit index and serves read-index requests.
 //
-// Proposals and news of the commit index are not sent one by one: they mark a
-// broadcast as due, and it is done when the Ready is taken, so that a batch of
-// proposals travels in one append (broadcastAppends). What answers a message of
-// one member goes to that member at once.
+// New entries and commit index updates are not sent one by one. They set `isBroadcastDue`, and
+// `broadcastAppends` runs when the next `Ready` is built, so that a batch of proposals travels in
+// one append. A reply to a message from a single member is queued immediately.
 import {
   type Entry,
   EntryType,
@@ -17,7 +17,7 @@ import { noMember, type Raft } from './raft.js'
 import { waitingReadsMax } from './read-only.js'
 import { snapshotMetadata } from './storage.js'
 
-/** What is proposed: term and index are the leader's to give. */
+/** A proposed entry, before the leader has assigned its term and index. */
 export type Proposal = Pick<Entry, 'Type' | 'Data'>
 
 export function becomeLeader(raft: Raft): void {
@@ -28,15 +28,19 @@ export function becomeLeader(raft: Raft): void {
   const selfProgress = raft.tracker.progress.get(raft.id)
   selfProgress?.becomeReplicate()
   if (selfProgress) selfProgress.recentActive = true
-  // The log may hold a membership change that is not applied yet. Looking for it
-  // could mean reading all of the log; taking its end as one is safe.
+  // The log may contain an unapplied membership change. Searching for it could mean reading the
+  // whole log, so conservatively assume that it is the last entry.
   raft.pendingConfIndex = raft.log.lastIndex()
-  // Entries of older terms are committed only together with one of this term
-  // (raft §5.4.2), so there must be one even if nobody proposes.
+  // Entries from older terms are committed only together with an entry from this term (Raft
+  // §5.4.2), so append an empty one in case no proposal arrives.
   appendEntries(raft, [{ Type: EntryType.EntryNormal, Data: undefined }])
   acknowledgeSelf(raft)
 }
 
+/**
+ * Advances the leader's timers by one tick. It sends heartbeats, and steps down if `checkQuorum` is
+ * set and the quorum is lost.
+ */
 export function tickLeader(raft: Raft): void {
   const { electionTicks, heartbeatTicks, checkQuorum } = raft.config
   raft.heartbeatElapsed++
@@ -48,7 +52,7 @@ export function tickLeader(raft: Raft): void {
       raft.becomeFollower(raft.term, noMember)
       return
     }
-    // The target had its time; go on leading.
+    // Abort a leadership transfer that has not completed within an election timeout.
     raft.leadTransferee = noMember
   }
   if (raft.heartbeatElapsed >= heartbeatTicks) {
@@ -57,7 +61,7 @@ export function tickLeader(raft: Raft): void {
   }
 }
 
-/** False: the proposal in the message was dropped. */
+/** Handles a message as the leader. Returns false if the message was a proposal and was dropped. */
 export function stepLeader(raft: Raft, message: Message): boolean {
   if (message.type === MessageType.MsgProp) return propose(raft, message.entries)
   if (message.type === MessageType.MsgReadIndex) {
@@ -73,30 +77,38 @@ export function stepLeader(raft: Raft, message: Message): boolean {
   return true
 }
 
-/** Adds entries to the log; they are sent with the next Ready. False: dropped. */
+/**
+ * Appends proposals to the log; they are sent with the next `Ready`. Returns false if they were
+ * dropped.
+ */
 export function propose(raft: Raft, proposals: readonly Proposal[]): boolean {
-  // Who hands over must let the target catch up.
+  // During a leadership transfer the log must stop growing, so that the transferee can catch up.
   if (raft.leadTransferee !== noMember || !tryReserveUncommittedBytes(raft, proposals)) return false
   appendEntries(raft, proposals)
   return true
 }
 
-/** Everything that was saved counts as this member's own acknowledgement. */
+/**
+ * Counts the entries that the leader has persisted as its own acknowledgement, which may advance
+ * the commit index.
+ */
 export function acknowledgeSelf(raft: Raft): void {
   const selfProgress = raft.tracker.progress.get(raft.id)
   if (selfProgress?.acknowledge(raft.log.stableIndex())) maybeCommit(raft)
 }
 
-/** Called once a Ready: sends each member what it lacks, entries or the commit index. */
+/**
+ * Sends each member the entries or the commit index that it lacks. It is called once per `Ready`.
+ */
 export function broadcastAppends(raft: Raft): void {
   raft.isBroadcastDue = false
   for (const [id, progress] of otherMembers(raft)) sendPendingAppends(raft, id, progress)
 }
 
 /**
- * The membership has changed: perhaps more is committed now, perhaps someone is
- * new. A leader that is no voter any more tells the others what it can, so that
- * they apply its removal too, and steps down.
+ * Reacts to a membership change, which may advance the commit index or add a member that needs
+ * entries. A leader that is no longer a voter broadcasts one last time, so that the others also
+ * apply its removal, and then steps down.
  */
 export function handleMembershipChange(raft: Raft): void {
   maybeCommit(raft)
@@ -109,20 +121,24 @@ export function handleMembershipChange(raft: Raft): void {
   respondToConfirmedReads(raft)
 }
 
-/** The transport failed to deliver to that member; an append was probably lost. */
+/**
+ * Handles a failed delivery to member `id`. An append was probably lost, so the leader returns to
+ * probing.
+ */
 export function handleUnreachable(raft: Raft, id: bigint): void {
   const progress = raft.tracker.progress.get(id)
   if (progress?.state === 'replicate') progress.becomeProbe()
 }
 
-/** The transfer of a snapshot is over. */
+/** Handles the end of a snapshot transfer to member `id`; `ok` is true if it succeeded. */
 export function handleSnapshotStatus(raft: Raft, id: bigint, ok: boolean): void {
   const progress = raft.tracker.progress.get(id)
   if (progress?.state !== 'snapshot') return
-  // Without the snapshot, probing must not start behind it.
+  // The member does not have the snapshot, so probing must not start after the snapshot's index.
   if (!ok) progress.pendingSnapshot = 0
   progress.becomeProbe()
-  // Done: its answer comes by itself. Failed: try again after the next heartbeat.
+  // After a success, wait for the member's append response. After a failure, retry after the next
+  // heartbeat.
   progress.isFlowPaused = true
   raft.trace?.(`hears that ${describeId(id)} ${ok ? 'has' : 'did not get'} its snapshot`)
 }
@@ -130,7 +146,8 @@ export function handleSnapshotStatus(raft: Raft, id: bigint, ok: boolean): void 
 function appendEntries(raft: Raft, proposals: readonly Proposal[]): void {
   const { log, term } = raft
   const firstIndex = log.lastIndex() + 1
-  // Not by push(): an array that grows takes room for many, and most appends have one.
+  // Use map() rather than push(): a growing array reserves space for many elements, and most
+  // appends have one entry.
   const entries = proposals.map(({ Type, Data }, offset): Entry => {
     const Index = firstIndex + offset
     return Type === EntryType.EntryNormal || tryAcceptConfChange(raft, Type, Index)
@@ -141,9 +158,14 @@ function appendEntries(raft: Raft, proposals: readonly Proposal[]): void {
   raft.isBroadcastDue = true
 }
 
-/** One change at a time. A second one is emptied, not dropped: its message may have others. */
+/**
+ * Returns whether a configuration change may be appended at `index`, and records it as pending if
+ * so. Only one may be pending. The caller replaces a second one with an empty entry instead of
+ * dropping it, because its message may contain other entries.
+ */
 function tryAcceptConfChange(raft: Raft, type: EntryType, index: number): boolean {
-  // The joint form is not ours to decide on: etcd's own servers stop at one.
+  // Joint configuration changes are never accepted, because etcd's own servers stop when they
+  // encounter one.
   const isJoint = type === EntryType.EntryConfChangeV2
   if (isJoint || raft.pendingConfIndex > raft.log.applied) {
     raft.trace?.(`empties the change at ${index}: not applied up to ${raft.pendingConfIndex} yet`)
@@ -153,7 +175,10 @@ function tryAcceptConfChange(raft: Raft, type: EntryType, index: number): boolea
   return true
 }
 
-/** One proposal of any size is let in when nothing else waits. */
+/**
+ * Adds the size of `proposals` to `uncommittedBytes`, or returns false if that would exceed the
+ * limit. A proposal of any size is accepted when nothing else is uncommitted.
+ */
 function tryReserveUncommittedBytes(raft: Raft, proposals: readonly Proposal[]): boolean {
   const { uncommittedBytesMax } = raft.config
   if (uncommittedBytesMax === undefined) return true
@@ -165,6 +190,7 @@ function tryReserveUncommittedBytes(raft: Raft, proposals: readonly Proposal[]):
   return true
 }
 
+/** Returns the total payload size of `proposals`. */
 export const payloadBytes = (proposals: readonly Proposal[]): number =>
   proposals.reduce((sum, { Data }) => sum + (Data?.length ?? 0), 0)
 
@@ -173,7 +199,10 @@ function* otherMembers(raft: Raft): Generator<[bigint, Progress]> {
     if (idAndProgress[0] !== raft.id) yield idAndProgress
 }
 
-/** Sends all that the windows allow; without entries, the commit index if it is news. */
+/**
+ * Sends as many entries as flow control allows. If none were sent, sends the commit index if it has
+ * advanced.
+ */
 function sendPendingAppends(raft: Raft, id: bigint, progress: Progress): void {
   let hasSent = false
   while (sendAppend(raft, id, progress, 'entries only')) hasSent = true
@@ -184,14 +213,17 @@ function sendPendingAppends(raft: Raft, id: bigint, progress: Progress): void {
 
 type AppendMode = 'entries only' | 'even empty'
 
-/** One append, or a snapshot if the entries are gone. False: nothing was sent. */
+/**
+ * Sends one append, or a snapshot if the required entries are compacted. Returns false if nothing
+ * was sent.
+ */
 function sendAppend(raft: Raft, to: bigint, progress: Progress, mode: AppendMode): boolean {
   if (progress.isPaused) return false
   const { log, config } = raft
   const index = progress.next - 1
   const logTerm = log.term(index)
-  // With a full window an empty append still goes out: if all those in flight
-  // were lost, its refusal is what gets things moving again.
+  // An empty append is still sent when the window is full. If all in-flight appends were lost, its
+  // rejection restarts replication.
   const isFull = progress.state === 'replicate' && progress.inflights.isFull
   const entries = isFull ? [] : log.entriesFrom(progress.next, config.messageBytesMax)
   if (logTerm === undefined || entries === undefined) return sendSnapshot(raft, to, progress)
@@ -204,7 +236,8 @@ function sendAppend(raft: Raft, to: bigint, progress: Progress, mode: AppendMode
 }
 
 function sendSnapshot(raft: Raft, to: bigint, progress: Progress): boolean {
-  if (!progress.recentActive) return false // nobody there to receive so much
+  // A snapshot is too costly to send to an inactive member.
+  if (!progress.recentActive) return false 
   const snapshot = raft.log.snapshot()
   if (!snapshot || !isContiguousWithLog(raft, snapshot)) {
     raft.trace?.(`has no snapshot for ${describeId(to)} yet`)
@@ -216,14 +249,18 @@ function sendSnapshot(raft: Raft, to: bigint, progress: Progress): boolean {
   return true
 }
 
-/** A snapshot that ends before the log begins would only be asked for again. */
+/**
+ * Returns whether the log continues where `snapshot` ends. If there is a gap, the member would
+ * immediately need another snapshot.
+ */
 const isContiguousWithLog = (raft: Raft, snapshot: Snapshot): boolean =>
   snapshotMetadata(snapshot).index + 1 >= raft.log.firstIndex()
 
 function broadcastHeartbeats(raft: Raft): void {
   const context = raft.readOnly.context()
   for (const [to, progress] of otherMembers(raft)) {
-    // Not beyond what it acknowledged: its log may still end in other entries.
+    // Cap the commit index at what the member has acknowledged, because the rest of its log may
+    // still diverge.
     const commitIndex = Math.min(progress.match, raft.log.committed)
     raft.send({ type: MessageType.MsgHeartbeat, to, commit: commitIndex, context })
     progress.sentCommit = commitIndex
@@ -238,7 +275,8 @@ function handleAppendResponse(raft: Raft, progress: Progress, message: Message):
   }
   const { from, index } = message
   const hasAdvanced = progress.acknowledge(index)
-  // A probe may be confirmed at what was known already; it can go on from there.
+  // A probe can succeed at an index that was already known to match; replication can resume from
+  // there.
   const isProbeConfirmed = progress.state === 'probe' && progress.match === index
   if (!hasAdvanced && !isProbeConfirmed) return
   if (progress.state === 'replicate') {
@@ -246,7 +284,7 @@ function handleAppendResponse(raft: Raft, progress: Progress, message: Message):
   } else if (progress.state === 'probe') {
     progress.becomeReplicate()
   } else if (progress.match + 1 >= raft.log.firstIndex()) {
-    // Whatever snapshot it restored, the log takes up where it ends.
+    // Whichever snapshot the member restored, the leader's log has all the entries that follow it.
     progress.becomeReplicate()
   }
   maybeCommit(raft)
@@ -255,15 +293,15 @@ function handleAppendResponse(raft: Raft, progress: Progress, message: Message):
 }
 
 /**
- * The member's log differs at the probed index. Its hint: at rejectHint it has
- * logTerm, and it can agree nowhere between there and the probe. Our own log can
- * agree with it only where our term is no higher:
+ * Handles a rejected append: the member's log differs at the probed index. The hint states that the
+ * member has term `logTerm` at `rejectHint`, and that its log cannot match between there and the
+ * probe. The leader's log can match only where its own term is no higher:
  *
  *     index     1 2 3 4 5 6 7 8 9
- *     ours      1 3 3 3 5 5 5 5 5     probe at 9, refused with hint 2/6
- *     theirs    1 1 1 1 2 2           next probe at 1: our 3s and 5s cannot be there
+ *     leader    1 3 3 3 5 5 5 5 5     probe at 9, rejected with hint 2/6
+ *     member    1 1 1 1 2 2           next probe at 1: terms 3 and 5 cannot match
  *
- * Members of 3.4 send only their last index; then the next probe is there.
+ * etcd 3.4 members send only their last index, which is then probed next.
  */
 function handleAppendRejection(raft: Raft, progress: Progress, message: Message): void {
   const { from, index, rejectHint, logTerm } = message
@@ -288,7 +326,7 @@ function handleHeartbeatResponse(raft: Raft, progress: Progress, message: Messag
   }
 }
 
-/** Moves the commit index to what a majority holds. */
+/** Advances the commit index to the highest entry that a majority has stored. */
 function maybeCommit(raft: Raft): void {
   const { log, tracker, term } = raft
   if (!log.maybeCommit(tracker.committed(), term)) return
@@ -302,8 +340,8 @@ function handleReadIndex(raft: Raft, message: Message): void {
     raft.trace?.(`drops a read, ${waitingReadsMax} are waiting`)
     return
   }
-  // Before an entry of its own term is committed, a leader does not know how far
-  // the commit index of its predecessors went; one that leads alone neither.
+  // Until it has committed an entry in its own term, a leader does not know the commit index of its
+  // predecessors. This also holds in a single-member cluster.
   if (log.term(log.committed) !== raft.term) {
     raft.pendingReadIndexMessages.push(message)
     return
@@ -332,19 +370,25 @@ function startTransfer(raft: Raft, progress: Progress, to: bigint): void {
   if (progress.isLearner || to === raft.id || to === raft.leadTransferee) return
   raft.trace?.(`hands over to ${describeId(to)}`)
   raft.leadTransferee = to
-  // It has one election timeout from now on.
+  // The transfer has one election timeout from now to complete.
   raft.electionElapsed = 0
   if (!maybeSendTimeoutNow(raft, progress)) sendAppend(raft, to, progress, 'even empty')
 }
 
-/** A target that has the whole log shall campaign now, without waiting for its timeout. */
+/**
+ * Sends `MsgTimeoutNow` if the transferee has the whole log, so that it campaigns immediately.
+ * Returns whether it was sent.
+ */
 function maybeSendTimeoutNow(raft: Raft, progress: Progress): boolean {
   if (progress.match !== raft.log.lastIndex()) return false
   raft.send({ type: MessageType.MsgTimeoutNow, to: raft.leadTransferee })
   return true
 }
 
-/** Was a majority heard of since the last time? Then a new count begins. */
+/**
+ * Returns whether a majority has been active since the last check, and resets the activity flags
+ * for the next one.
+ */
 function checkQuorumActive(raft: Raft): boolean {
   const isActive = raft.tracker.isQuorumActive(raft.id)
   for (const [, progress] of otherMembers(raft)) progress.recentActive = false

@@ -1,19 +1,22 @@
-// log-unstable.ts: the end of the log that may not be on disk yet.
+// `Unstable` holds the tail of the Raft log that may not be on disk yet.
 //
-// Entries from `offset` on, and perhaps a snapshot that replaces all before
-// them. They shadow whatever the storage holds at the same indexes:
+// It contains the entries from `offset` on, and possibly a snapshot that replaces all earlier
+// entries. They shadow whatever the storage holds at the same indexes:
 //
 //     storage    1 2 3 4 5
-//     unstable         4 5 6      offset 4: the storage's own 4 and 5 are dead
+//     unstable         4 5 6      offset 4: entries 4 and 5 in storage are obsolete
 //
-// Entries leave when the driver says that they are saved.
+// Entries are removed when the caller of `RawNode.advance` confirms that they are persisted.
 import { strict as assert } from 'node:assert'
 import type { Entry, Snapshot } from '../../protocol/etcd/gen/raft.js'
 import { sliceToBytes, snapshotMetadata } from './storage.js'
 
 export class Unstable {
   snapshot: Snapshot | undefined
-  /** Index of entries[0], also when there is none. Everything below is stable. */
+  /**
+   * The index of `entries[0]`, or of the next entry if `entries` is empty. All lower indexes are
+   * stable.
+   */
   offset: number
   entries: Entry[] = []
 
@@ -21,7 +24,7 @@ export class Unstable {
     this.offset = offset
   }
 
-  /** The last index here, or undefined when the storage has the last word. */
+  /** Returns the last unstable index, or undefined if there are neither entries nor a snapshot. */
   lastIndex(): number | undefined {
     if (this.entries.length > 0 || this.snapshot) return this.offset + this.entries.length - 1
     return undefined
@@ -34,7 +37,10 @@ export class Unstable {
     return index === snapshotIndex ? term : undefined
   }
 
-  /** Entries lo <= index < hi, cut to bytesMax; the range must lie in [offset, lastIndex + 1]. */
+  /**
+   * Returns the entries in [lo, hi), limited to `bytesMax`. The range must lie within [offset,
+   * lastIndex + 1].
+   */
   slice(lo: number, hi: number, bytesMax: number): Entry[] {
     const { offset } = this
     const end = offset + this.entries.length
@@ -42,7 +48,7 @@ export class Unstable {
     return sliceToBytes(this.entries, { from: lo - offset, to: hi - offset }, bytesMax)
   }
 
-  /** Adds entries; from the first of them on they replace what was there. */
+  /** Appends entries, replacing any existing entries from the first new index on. */
   append(entries: readonly Entry[]): void {
     const first = entries[0]
     if (first === undefined) return
@@ -56,12 +62,11 @@ export class Unstable {
   }
 
   /**
-   * Everything up to that entry is saved. If the entry is no longer here with
-   * that term, a newer leader replaced it while the save was under way, and the
-   * news is void:
+   * Marks everything up to the given entry as persisted. If the entry no longer has that term, a
+   * newer leader replaced it during the write, and the call is ignored. For example:
    *
-   *     Ready holds 5(term 2); the leader of term 3 sends its own 5; then comes
-   *     "5(term 2) is saved". What must reach the disk is 5(term 3).
+   *     A Ready holds 5(term 2). The leader of term 3 sends its own entry 5. Then
+   *     5(term 2) is reported as saved, but 5(term 3) still has to be written.
    */
   stableTo(index: number, term: number): void {
     if (index < this.offset || this.term(index) !== term) return

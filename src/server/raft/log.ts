@@ -1,12 +1,12 @@
-// log.ts: the log of one member, the stable part and the rest as one.
+// `Log` is the Raft log of one member. It presents the persisted entries and the unstable (not yet
+// persisted) entries as one sequence.
 //
 //     1 ...... applied ...... committed ...... last
-//                                    stable ^ somewhere up to last
+//                                    stable ^ anywhere up to last
 //
-// Invariants: applied <= committed <= last, and what is applied is stable here.
-// A committed entry never changes (state machine safety, raft §5.4.3): an
-// append that would replace one is proof of a bug or of lost data, and stops
-// the member.
+// Invariants: applied <= committed <= last, and every applied entry is persisted locally. A
+// committed entry never changes (state machine safety, Raft §5.4.3). An append that would replace
+// one indicates a bug or data loss, and stops the member.
 import { strict as assert } from 'node:assert'
 import { type Entry, EntryType, type Snapshot } from '../../protocol/etcd/gen/raft.js'
 import { Unstable } from './log-unstable.js'
@@ -37,8 +37,8 @@ export class Log {
     )
     this.#storage = storage
     this.unstable = new Unstable(last + 1)
-    // A commit index alone is not synced, so after a crash it may lag behind what
-    // was applied; only committed entries ever are.
+    // A change of only the commit index is not synced to disk, so after a crash it may lag behind
+    // the applied index. Applied entries are always committed.
     this.committed = Math.max(commit, applied)
     this.applied = applied
   }
@@ -52,7 +52,10 @@ export class Log {
     return this.unstable.lastIndex() ?? this.#storage.lastIndex()
   }
 
-  /** The last index that is saved; meaningless while a snapshot is not. */
+  /**
+   * Returns the last persisted index. The result is meaningless while a snapshot is waiting to be
+   * persisted.
+   */
   stableIndex(): number {
     return this.unstable.offset - 1
   }
@@ -64,7 +67,10 @@ export class Log {
     return { index, term }
   }
 
-  /** Undefined: compacted, or not there yet. */
+  /**
+   * Returns the term of the entry at `index`, or undefined if the entry is compacted or does not
+   * exist yet.
+   */
   term(index: number): number | undefined {
     if (index + 1 < this.firstIndex() || index > this.lastIndex()) return undefined
     return this.unstable.term(index) ?? this.#storage.term(index)
@@ -74,17 +80,20 @@ export class Log {
     return this.term(index) === term
   }
 
-  /** May a candidate whose log ends there lead this member (raft §5.4.1)? */
+  /**
+   * Returns whether a log that ends with the given entry is at least as up to date as this one, as
+   * a candidate's must be to get a vote (Raft §5.4.1).
+   */
   isUpToDate({ index, term }: EntryId): boolean {
     const last = this.lastId()
     return term > last.term || (term === last.term && index >= last.index)
   }
 
-  /** Adds entries after a check that no committed one is replaced. */
+  /** Appends entries, asserting that no committed entry is replaced. */
   append(entries: readonly Entry[]): void {
     const first = entries[0]
     if (first === undefined) return
-    // Not assert() itself: it would have the text made for every proposal.
+    // A plain assert() would build its message for every proposal.
     if (first.Index <= this.committed) {
       assert.fail(`entry ${first.Index} would replace a committed one (commit ${this.committed})`)
     }
@@ -92,13 +101,14 @@ export class Log {
   }
 
   /**
-   * A leader's append (raft §5.3): entries that follow `previous`. Undefined if
-   * this log has another entry there, else the last index that now agrees.
+   * Handles a leader's append of the entries that follow `previous` (Raft §5.3). Returns the last
+   * index that now matches the leader's log, or undefined if this log does not contain `previous`.
    */
   appendAfter(previous: EntryId, entries: readonly Entry[], commit: number): number | undefined {
     if (!this.matches(previous)) return undefined
     const lastNewIndex = previous.index + entries.length
-    // Entries already here stay: a late, shorter append must not cut off newer ones.
+    // Keep the entries that already match, so that a delayed, shorter append cannot truncate newer
+    // entries.
     const firstMismatch = entries.findIndex(
       (entry) => !this.matches({ index: entry.Index, term: entry.Term }),
     )
@@ -109,9 +119,9 @@ export class Log {
   }
 
   /**
-   * The highest index up to `index` whose term is at most `term`: the first
-   * place, going back, where a log with that term at `index` can agree with this
-   * one, because terms never fall along a log. term 0: unknown here.
+   * Returns the last entry at or before `index` whose term is at most `term`. Terms never decrease
+   * along a log, so this is the last position where a log that has `term` at `index` can match this
+   * one. A returned term of 0 means that the term is unknown.
    */
   lastIndexWithTermAtMost(index: number, term: number): EntryId {
     for (let candidateIndex = index; candidateIndex > 0; candidateIndex--) {
@@ -122,13 +132,19 @@ export class Log {
     return { index: 0, term: 0 }
   }
 
-  /** Entries from lo on. Undefined: the first of them is compacted. */
+  /**
+   * Returns the entries from index `lo` on, limited to `bytesMax`, or undefined if `lo` is
+   * compacted.
+   */
   entriesFrom(lo: number, bytesMax: number): Entry[] | undefined {
     if (lo < this.firstIndex()) return undefined
     return this.#slice(lo, this.lastIndex() + 1, bytesMax)
   }
 
-  /** What may be applied next: committed, stable, and not behind an unsaved snapshot. */
+  /**
+   * Returns the next entries to apply, which are both committed and persisted. There are none while
+   * a snapshot is waiting to be persisted.
+   */
   nextCommitted(bytesMax: number): Entry[] {
     if (!this.hasNextCommitted()) return []
     const hi = Math.min(this.committed, this.stableIndex()) + 1
@@ -161,9 +177,9 @@ export class Log {
   }
 
   /**
-   * A leader of `term` has counted a majority that holds everything up to `index`. An entry of an
-   * older term is never committed by counting (raft §5.4.2, figure 8): another leader could still
-   * replace it. False: nothing is newly committed.
+   * Commits up to `index`, which the leader of `term` has found on a majority, and returns whether
+   * the commit index advanced. An entry from an older term is never committed by counting replicas,
+   * because another leader could still replace it (Raft §5.4.2, figure 8).
    */
   maybeCommit(index: number, term: number): boolean {
     if (index <= this.committed || this.term(index) !== term) return false
@@ -181,7 +197,7 @@ export class Log {
     return this.#storage.snapshot()
   }
 
-  /** The whole log is replaced by a snapshot; it counts as saved with the next Ready. */
+  /** Replaces the whole log with a snapshot, which is persisted with the next `Ready`. */
   restore(snapshot: Snapshot): void {
     this.committed = snapshotMetadata(snapshot).index
     this.unstable.restore(snapshot)
@@ -192,7 +208,8 @@ export class Log {
     if (lo >= offset) return this.unstable.slice(lo, hi, bytesMax)
     const stable = this.#storage.entries(lo, Math.min(hi, offset), bytesMax)
     if (hi <= offset || lo + stable.length < offset) return stable
-    // Goes on in the unstable part if there is room left; "at least one" is done already.
+    // Continue with unstable entries while they fit. The stable part already supplied the minimum
+    // of one entry.
     let bytes = stable.reduce((sum, entry) => sum + entryBytes(entry), 0)
     for (const entry of entries) {
       bytes += entryBytes(entry)

@@ -1,14 +1,15 @@
-// progress.ts: what a leader knows about the log of one member.
+// `Progress` is a Raft leader's view of one member's log. It is in one of three states:
 //
-//     probe      The end of the member's log is a guess. One append at a time,
-//                until one is accepted; a refusal moves `next` back.
-//     replicate  The guess held. Appends follow each other without waiting, as
-//                many as fit in flight; `next` runs ahead of what was answered.
-//     snapshot   The entries it needs are compacted. Nothing is sent until it
-//                has the snapshot, or the sending failed.
+//     probe      The end of the member's log is unknown. One append is sent at a
+//                time until one is accepted; a rejection decreases `next`.
+//     replicate  The logs match. Appends are pipelined up to the in-flight limit,
+//                and `next` runs ahead of the acknowledged index.
+//     snapshot   The entries that the member needs are compacted. Nothing is sent
+//                until the snapshot transfer has succeeded or failed.
 //
-// probe -> replicate on an accepted append; replicate -> probe on a refusal or
-// when the member cannot be reached; snapshot -> probe when the transfer is over.
+// The state changes from probe to replicate when an append is accepted, from replicate to probe
+// when one is rejected or the member is unreachable, and from snapshot to probe when the transfer
+// ends.
 import type { Entry } from '../../protocol/etcd/gen/raft.js'
 import { type InflightLimits, Inflights } from './inflights.js'
 import { entriesBytes } from './storage.js'
@@ -16,18 +17,23 @@ import { entriesBytes } from './storage.js'
 export type ProgressState = 'probe' | 'replicate' | 'snapshot'
 
 export class Progress {
-  /** Highest index known to be in the member's log. Only rises within a term. */
+  /** The highest index known to be in the member's log. It never decreases within a term. */
   match = 0
-  /** Index of the next entry to send. Invariant: match < next <= lastIndex + 1. */
+  /** The index of the next entry to send. Invariant: match < next <= lastIndex + 1. */
   next: number
-  /** Highest commit index told; may be too low after a loss, never too high. */
+  /**
+   * The highest commit index sent to the member. It may be too low after a lost message, but is
+   * never too high.
+   */
   sentCommit = 0
   state: ProgressState = 'probe'
-  /** Index of the snapshot under way; 0 outside of state snapshot. */
+  /** The index of the snapshot being sent, or 0 outside the snapshot state. */
   pendingSnapshot = 0
-  /** Something was heard since the last check for a quorum. */
+  /** Whether the member has responded since the last quorum check. */
   recentActive: boolean
-  /** An append is out as a probe, or the window is full; a heartbeat's answer lifts it. */
+  /**
+   * Whether a probe is outstanding or the in-flight window is full. A heartbeat response clears it.
+   */
   isFlowPaused = false
   isLearner: boolean
   readonly inflights: Inflights
@@ -49,7 +55,7 @@ export class Progress {
   }
 
   becomeProbe(): void {
-    // After a snapshot that arrived, the member holds everything up to its index.
+    // After a successful snapshot transfer, the member has everything up to the snapshot's index.
     const snapshotIndex = this.state === 'snapshot' ? this.pendingSnapshot : 0
     this.#resetState('probe')
     this.next = Math.max(this.match, snapshotIndex) + 1
@@ -68,7 +74,7 @@ export class Progress {
     this.sentCommit = index
   }
 
-  /** An append with these entries, from `next` on, has left. */
+  /** Records that an append with these entries, starting at `next`, was sent. */
   sentEntries(entries: readonly Entry[]): void {
     if (this.state === 'probe') {
       if (entries.length > 0) this.isFlowPaused = true
@@ -78,16 +84,18 @@ export class Progress {
       this.next += entries.length
       this.inflights.add(this.next - 1, entriesBytes(entries))
     }
-    // With a full window this append is itself a probe: one, then wait.
+    // With a full window this append acts as a probe, so pause until there is a response.
     this.isFlowPaused = this.inflights.isFull
   }
 
-  /** Would the member's commit index rise if it were told `commit` now? */
+  /** Returns whether sending `commit` now could advance the member's commit index. */
   canRaiseCommit(commit: number): boolean {
     return commit > this.sentCommit && this.sentCommit < this.next - 1
   }
 
-  /** The member holds everything up to `index`. False if that is old news. */
+  /**
+   * Records that the member has all entries up to `index`. Returns false if that was already known.
+   */
   acknowledge(index: number): boolean {
     if (index <= this.match) return false
     this.match = index
@@ -96,13 +104,16 @@ export class Progress {
     return true
   }
 
-  /** `hint` is where its log may agree. False: the refusal is a late one that says nothing new. */
+  /**
+   * Decreases `next` after the append at `rejectedIndex` was rejected; `hint` is the last index at
+   * which the logs may match. Returns false if the rejection is stale.
+   */
   maybeDecreaseNext(rejectedIndex: number, hint: number): boolean {
     if (this.state === 'replicate') {
       if (rejectedIndex <= this.match) return false
       this.next = this.match + 1
     } else {
-      // One probe is out at a time, so an answer to another one is a late one.
+      // Only one probe is outstanding at a time, so a response for any other index is stale.
       if (this.next - 1 !== rejectedIndex) return false
       this.next = Math.max(Math.min(rejectedIndex, hint + 1), this.match + 1)
       this.isFlowPaused = false

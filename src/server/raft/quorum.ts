@@ -1,14 +1,15 @@
-// quorum.ts: what a majority of the voters has reached, or decided.
+// This module computes Raft quorum decisions: the index that a majority has stored, and the result
+// of a vote.
 //
-// Everything raft promises rests on one fact: two majorities of the same voters
-// share a member. Learners are never passed in here.
+// All of Raft's guarantees rest on the fact that two majorities of the same voters overlap. Callers
+// pass voters only, never learners.
 
 export type VoteResult = 'won' | 'lost' | 'pending'
 
-/** The smallest count that is more than half of the voters. */
+/** Returns the smallest count that is more than half of the voters. */
 export const majority = (voterCount: number): number => Math.floor(voterCount / 2) + 1
 
-/** The highest index that a majority has acknowledged; 0 when there are no voters. */
+/** Returns the highest index that a majority has acknowledged, or 0 if there are no voters. */
 export function committedIndex(
   voters: readonly bigint[],
   ackedIndex: (id: bigint) => number,
@@ -16,12 +17,15 @@ export function committedIndex(
   const [firstVoter] = voters
   if (firstVoter === undefined) return 0
   if (voters.length === 1) return ackedIndex(firstVoter)
-  // In ascending order, the entry at n - majority has majority - 1 others at or above it.
+  // In ascending order, the element at n - majority has majority - 1 others at or above it.
   const sortedIndexes = voters.map(ackedIndex).sort((a, b) => a - b)
   return sortedIndexes[voters.length - majority(voters.length)] ?? 0
 }
 
-/** Votes of others than the voters do not count; without voters nothing is ever decided. */
+/**
+ * Tallies an election. Votes from non-voters are ignored, and without voters the result is always
+ * 'pending'.
+ */
 export function voteResult(
   voters: readonly bigint[],
   votes: ReadonlyMap<bigint, boolean>,
@@ -35,6 +39,6 @@ export function voteResult(
   }
   const quorumSize = majority(voters.length)
   if (grantedCount >= quorumSize) return 'won'
-  // Lost as soon as those who are left could not make a majority any more.
+  // The election is lost as soon as the remaining voters can no longer form a majority.
   return rejectedCount > voters.length - quorumSize && voters.length > 0 ? 'lost' : 'pending'
 }

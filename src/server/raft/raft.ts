@@ -1,13 +1,13 @@
-// raft.ts: the state of one member, and the moves that all roles share.
+// `Raft` holds the consensus state of one member and the transitions that all roles share.
 //
-// What a role does with a message is in follower.ts, candidate.ts and leader.ts;
-// step.ts is where messages and ticks enter. Those files change this state
-// directly; the invariants over it are:
+// Messages and ticks enter through `step` and `tick`; `stepFollower`, `stepCandidate` and
+// `stepLeader` implement the roles. These functions modify the state directly and maintain these
+// invariants:
 //
-// - term never falls, and vote is set at most once in a term;
-// - role leader: this member's own vote for the term is on disk (it is counted
-//   only when the Ready that carried it was saved), so at most one leads a term;
-// - messages are sent with the Ready that carries the state they speak of.
+// - The term never decreases, and the vote is set at most once per term.
+// - A leader's vote for itself is on disk (it is counted only after the Ready
+//   that carried it was saved), so each term has at most one leader.
+// - A message is sent with the Ready that carries the state it depends on.
 import { strict as assert } from 'node:assert'
 import { type HardState, type Message, MessageType } from '../../protocol/etcd/gen/raft.js'
 import { type Membership, membershipFromConfState } from './conf-change.js'
@@ -17,45 +17,61 @@ import { ReadOnly } from './read-only.js'
 import type { Storage } from './storage.js'
 import { ProgressTracker } from './tracker.js'
 
-/** The id that means no member. */
+/** The ID that stands for no member, like `None` in etcd's raft. */
 export const noMember = 0n
 
 export type Role = 'follower' | 'preCandidate' | 'candidate' | 'leader'
 
 export interface RaftConfig {
-  /** Never 0, which means nobody. */
+  /** The ID of this member. It must not be 0, which is `noMember`. */
   id: bigint
-  /** Ticks without a leader before a campaign: random in [electionTicks, 2 * electionTicks - 1]. */
+  /**
+   * The base election timeout. A member campaigns after a random number of ticks without a leader,
+   * in [electionTicks, 2 * electionTicks - 1].
+   */
   electionTicks: number
-  /** Ticks between two heartbeats of a leader; less than electionTicks. */
+  /** The number of ticks between a leader's heartbeats. It must be less than `electionTicks`. */
   heartbeatTicks: number
   storage: Storage
-  /** Index of the last entry the state machine has applied; 0 for what the storage starts after. */
+  /**
+   * The index of the last entry that the state machine has applied. 0 means the index just before
+   * the first entry in `storage`.
+   */
   applied: number
-  /** Limit of the entries in one append, and of committedEntries in one Ready. */
+  /**
+   * The size limit for the entries of one append, and for the `committedEntries` of one `Ready`.
+   */
   messageBytesMax: number
-  /** Appends on their way to one member without an answer. */
+  /** The maximum number of unacknowledged appends per member. */
   inflightMax: number
-  /** What the entries of these appends may take together; default: no limit. */
+  /** The maximum total size of the entries in those appends. Default: no limit. */
   inflightBytesMax?: number
-  /** Proposed data not applied yet, beyond which a leader drops proposals; default: no limit. */
+  /**
+   * The size of proposed but unapplied data above which a leader drops proposals. Default: no
+   * limit.
+   */
   uncommittedBytesMax?: number
   checkQuorum: boolean
   preVote: boolean
-  /** A whole number in [0, limit). */
+  /** Returns a random integer in [0, limit). */
   random: (limit: number) => number
-  /** Receives a line an event; lines are not built when it is absent. */
+  /** Receives one line per event. If it is absent, the lines are not built at all. */
   trace?: (line: string) => void
 }
 
+/** The volatile state of a member, which is never persisted. */
 export interface SoftState {
-  /** 0n: none known. */
+  /** The ID of the current leader, or 0n if none is known. */
   leader: bigint
   role: Role
 }
 
+/**
+ * The result of a read-index request. `context` is the value that was passed to
+ * `RawNode.readIndex`.
+ */
 export interface ReadState {
-  /** The read may be answered once everything up to here is applied. */
+  /** The read may be served once all entries up to this index are applied. */
   index: number
   context: Buffer
 }
@@ -63,7 +79,10 @@ export interface ReadState {
 export class Raft {
   readonly id: bigint
   readonly config: RaftConfig
-  /** What this member does, without its id in front; nothing is built when nobody listens. */
+  /**
+   * Emits a trace line prefixed with this member's ID. It is undefined when tracing is off, so
+   * `trace?.(…)` builds no string.
+   */
   readonly trace: ((line: string) => void) | undefined
   readonly log: Log
   readonly tracker: ProgressTracker
@@ -73,26 +92,44 @@ export class Raft {
   role: Role = 'follower'
   leader = noMember
 
-  /** Ticks since a follower heard of its leader, a candidate began, or a leader last counted. */
+  /**
+   * The ticks since a follower's last message from its leader, the start of a candidate's campaign,
+   * or a leader's last quorum check.
+   */
   electionElapsed = 0
   heartbeatElapsed = 0
-  /** Drawn anew at each change of role or term, so that members seldom campaign at once. */
+  /**
+   * The election timeout in ticks. It is randomized at each change of role or term, so that members
+   * rarely campaign simultaneously.
+   */
   electionTimeout = 0
 
   messages: Message[] = []
   readStates: ReadState[] = []
-  /** This member's own vote, counted when the Ready that carries it was saved. */
+  /**
+   * This member's vote for itself, which is counted only after the `Ready` that carries it is
+   * saved.
+   */
   ownVote: { term: number; role: Role } | undefined
 
-  /** The rest matters to leaders only. */
+  /**
+   * The target of the leadership transfer in progress, or `noMember`. This field and those below
+   * are used only by a leader.
+   */
   leadTransferee = noMember
-  /** Last index that may hold a membership change; no second one until it is applied. */
+  /**
+   * The last index that may hold a membership change. No further change is accepted until it is
+   * applied.
+   */
   pendingConfIndex = 0
   uncommittedBytes = 0
   readOnly = new ReadOnly()
-  /** Reads that came before an entry of this term was committed. */
+  /** Read-index requests that arrived before an entry of this term was committed. */
   pendingReadIndexMessages: Message[] = []
-  /** Entries or a commit index wait to be sent; done once a Ready, for all of a batch. */
+  /**
+   * Whether new entries or a new commit index are waiting to be sent. They are broadcast once per
+   * `Ready`, as a batch.
+   */
   isBroadcastDue = false
 
   constructor(config: RaftConfig) {
@@ -115,10 +152,14 @@ export class Raft {
     return { term: this.term, vote: this.vote, commit: this.log.committed }
   }
 
-  /** Queues a message for the next Ready; what is not given is zero. */
+  /**
+   * Queues a message for the next `Ready`. `from` and `term` default to this member's; other
+   * omitted fields are zero.
+   */
   send(fields: Partial<Message> & { type: MessageType; to: bigint }): void {
     assert(fields.to !== this.id && fields.to !== noMember, `message to ${describeId(fields.to)}`)
-    // Written out field by field: all messages then share one shape in memory.
+    // The fields are listed explicitly so that all messages have the same object shape in the
+    // JavaScript engine.
     this.messages.push({
       type: fields.type,
       to: fields.to,
@@ -135,7 +176,10 @@ export class Raft {
     })
   }
 
-  /** Passes a request on to the leader; proposals and reads carry term 0, bound to no term. */
+  /**
+   * Forwards a request to the leader. Proposals and reads carry term 0 because they are not tied to
+   * a term.
+   */
   forward(message: Message): void {
     const from = message.from === noMember ? this.id : message.from
     const term = message.type === MessageType.MsgTransferLeader ? this.term : 0
@@ -149,7 +193,7 @@ export class Raft {
     this.trace?.(`is follower at term ${term}`)
   }
 
-  /** A clean start in a term, the same one or a later one. */
+  /** Resets all per-role state for `term`, which is the current term or a later one. */
   reset(term: number): void {
     assert(term >= this.term, `term would fall from ${this.term} to ${term}`)
     if (term !== this.term) this.vote = noMember
@@ -169,13 +213,16 @@ export class Raft {
     this.isBroadcastDue = false
   }
 
-  /** The members of a snapshot or after a change take effect. */
+  /** Activates the membership from a snapshot or a configuration change. */
   setMembership(membership: Membership): void {
     this.tracker.setMembership(membership, this.log.lastIndex())
     this.trace?.(`has ${describeConfState(this.tracker.confState())}`)
   }
 
-  /** A learner, a stranger and a member with an unsaved snapshot must not lead. */
+  /**
+   * Returns whether this member may start an election. Learners, non-members and members with an
+   * unsaved snapshot may not.
+   */
   canCampaign(): boolean {
     return this.tracker.isVoter(this.id) && this.log.unstable.snapshot === undefined
   }

@@ -1,14 +1,17 @@
-// raw-node.ts: the door of the raft core. Calls go in, a Ready comes out.
+// `RawNode` is the entry point of the Raft core. The caller passes in messages, ticks and
+// proposals, and collects the resulting work as a `Ready`.
 //
-// The driver's duty, in this order: save snapshot, hardState and entries, add
-// them to the Storage, send the messages, apply, then advance(). Calls may come
-// in between ready() and advance(); what they cause waits for the next Ready,
-// but for what takeReadStates() and takeCommitted() hand out before it.
-// A member that leads when it hands out a Ready may send before it has saved: a
-// leader's messages promise nothing, and its own say in what is committed counts
-// from advance() on (dissertation 10.2.1).
-// Nothing here acts on the world, waits or looks at a clock, so the same calls
-// always give the same Readys.
+// For each `Ready`, the caller must do the following in order: persist `snapshot`, `hardState` and
+// `entries`; add them to the `Storage`; send the messages; apply the committed entries; call
+// `advance`. Other calls are allowed between `ready` and `advance`. Their effects appear in the
+// next `Ready`, except for what `takeReadStates` and `takeCommitted` return earlier.
+//
+// A member that is the leader when it returns a `Ready` may send before persisting. A leader's
+// messages acknowledge nothing, and its own log counts toward the commit index only after `advance`
+// (Raft dissertation, 10.2.1).
+//
+// The core performs no I/O, never waits and reads no clock, so the same calls always produce the
+// same results.
 import { strict as assert } from 'node:assert'
 import {
   ConfChange,
@@ -46,23 +49,31 @@ import { snapshotMetadata } from './storage.js'
 
 export type { RaftConfig, ReadState, Role, SoftState } from './raft.js'
 
+/**
+ * A batch of work that the Raft core hands to its caller: state to persist, messages to send and
+ * entries to apply.
+ */
 export interface Ready {
-  /** Present when it changed. Not saved. */
+  /** Present only if it changed. It is not persisted. */
   softState?: SoftState
-  /** Present when it changed. */
+  /** Present only if it changed. It must be persisted. */
   hardState?: HardState
-  /** Something here is promised by the messages: the save must reach the disk before they leave. */
+  /**
+   * Whether the messages depend on this state being durable, so that it must be synced to disk
+   * before they are sent.
+   */
   mustSync: boolean
-  /** To be saved; replaces what the log holds from the first index on. */
+  /** The entries to persist. They replace any stored entries from the first index on. */
   entries: Entry[]
-  /** To be saved and to replace the whole state; entries, if any, follow it. */
+  /** A snapshot to persist, which replaces the whole state. Any `entries` follow it. */
   snapshot?: Snapshot
-  /** To be applied; all of them were saved with an earlier Ready. */
+  /** The entries to apply. All of them were persisted with an earlier `Ready`. */
   committedEntries: Entry[]
   messages: Message[]
   readStates: ReadState[]
 }
 
+/** A copy of the leader's `Progress` for one member, for status reports. */
 export interface ProgressView {
   match: number
   next: number
@@ -80,13 +91,18 @@ export interface RaftStatus extends SoftState {
   vote: bigint
   commit: number
   applied: number
-  /** 0n: no transfer under way. */
+  /** The target of the leadership transfer in progress, or 0n if there is none. */
   leadTransferee: bigint
-  /** By ascending id; empty unless this member leads. */
+  /**
+   * The progress of each member, in ascending ID order. It is empty unless this member is the
+   * leader.
+   */
   progress: ReadonlyMap<bigint, ProgressView>
 }
 
-/** What a member may be told over the network; the rest is between parts of one member. */
+/**
+ * The message types that are accepted from the network. All other types are internal to a member.
+ */
 const networkTypes: ReadonlySet<MessageType> = new Set([
   MessageType.MsgProp,
   MessageType.MsgApp,
@@ -104,7 +120,7 @@ const networkTypes: ReadonlySet<MessageType> = new Set([
   MessageType.MsgPreVoteResp,
 ])
 
-/** Answers count only when they come from a member. */
+/** The response types, which are accepted only from known members. */
 const responseTypes: ReadonlySet<MessageType> = new Set([
   MessageType.MsgAppResp,
   MessageType.MsgVoteResp,
@@ -116,9 +132,12 @@ const responseTypes: ReadonlySet<MessageType> = new Set([
 export class RawNode {
   readonly #raft: Raft
   #softState: SoftState
-  /** As it was last handed out to be saved, or found in the storage. */
+  /** The hard state that was last returned in a `Ready`, or initially loaded from the storage. */
   #hardState: HardState
-  /** The Ready that is out, with this member's own vote if that was in it. */
+  /**
+   * The `Ready` that has not been advanced yet, with this member's vote for itself if that `Ready`
+   * carries one.
+   */
   #outstanding: { ready: Ready; ownVote: Raft['ownVote'] } | undefined
 
   constructor(config: RaftConfig) {
@@ -127,38 +146,50 @@ export class RawNode {
     this.#hardState = config.storage.initialState().hardState
   }
 
-  /** As it is now, which a Ready may not have told yet. */
+  /** The current role, which may be newer than the one in the last `Ready`. */
   get role(): Role {
     return this.#raft.role
   }
 
-  /** One unit of time has passed. */
+  /** Advances the logical clock by one tick. */
   tick(): void {
     tick(this.#raft)
   }
 
-  /** As if time had passed without a leader. One that is there has two ticks left to be heard. */
+  /**
+   * Fast-forwards the election timer to shorten the wait for an election. An existing leader still
+   * has two ticks to make contact.
+   */
   fastForwardElection(): void {
     this.#raft.electionElapsed = Math.max(0, this.#raft.config.electionTicks - 2)
   }
 
-  /** Start an election now. */
+  /** Starts an election immediately. */
   campaign(): void {
     campaignIfEligible(this.#raft, this.#raft.config.preVote ? 'preElection' : 'election')
   }
 
-  /** False: dropped, because there is no leader, a transfer is under way, or too much waits. */
+  /**
+   * Proposes an entry. Returns false if it was dropped because there is no leader, a leadership
+   * transfer is in progress, or too much data is uncommitted.
+   */
   propose(data: Buffer): boolean {
     return this.#propose({ Type: EntryType.EntryNormal, Data: data })
   }
 
-  /** As propose. One change at a time: a second one turns into an empty entry. */
+  /**
+   * Like `propose`, for a configuration change. While another change is pending, this one becomes
+   * an empty entry.
+   */
   proposeConfChange(change: ConfChange): boolean {
     const data = Buffer.from(ConfChange.encode(change).finish())
     return this.#propose({ Type: EntryType.EntryConfChange, Data: data })
   }
 
-  /** Called while a committed change is applied; node_id 0n: the server refused it, no effect. */
+  /**
+   * Applies a committed configuration change. A `node_id` of 0n marks a change that the server
+   * rejected, which has no effect.
+   */
   applyConfChange(change: ConfChange): ConfState {
     const raft = this.#raft
     raft.setMembership(membershipAfterChange(raft.tracker.membership, change))
@@ -166,7 +197,9 @@ export class RawNode {
     return raft.tracker.confState()
   }
 
-  /** A message from the network. Types that only make sense inside a member are ignored. */
+  /**
+   * Handles a message from the network. Message types that are internal to a member are ignored.
+   */
   step(message: Message): void {
     const { type, term, from } = message
     if (!networkTypes.has(type) || from === noMember || from === this.#raft.id) return
@@ -176,15 +209,19 @@ export class RawNode {
     step(this.#raft, message)
   }
 
-  /** Ask for an index that is safe to read at; the answer is in a later ready().readStates. */
+  /**
+   * Requests an index at which a linearizable read is safe. The result appears in the `readStates`
+   * of a later `Ready`.
+   */
   readIndex(context: Buffer): void {
     const entry = { Type: EntryType.EntryNormal, Term: 0, Index: 0, Data: context }
     step(this.#raft, localMessage(MessageType.MsgReadIndex, noMember, [entry]))
   }
 
   /**
-   * Answers to reads that are there already. The next Ready would hand them out, but it cannot come
-   * while one is out that waits for the disk.
+   * Removes and returns the read-index results that are already available. Without this, they would
+   * wait for the next `Ready`, which cannot be built while the current one is being written to
+   * disk.
    */
   takeReadStates(): ReadState[] {
     const { readStates } = this.#raft
@@ -193,11 +230,13 @@ export class RawNode {
   }
 
   /**
-   * What can be applied while a Ready is out that waits for the disk: entries that were saved
-   * before it and are committed meanwhile. Its own must be applied by then, and these at once. A
-   * change of the membership, and what follows it, is left to the next Ready. `hardState` says that
-   * they are committed, unless that of the Ready does; it is to be saved before anything that
-   * builds on them, and needs no sync.
+   * Returns entries that can be applied while the current `Ready` is being written to disk: those
+   * persisted earlier and committed since. The caller must already have applied that `Ready`'s
+   * `committedEntries`, and must apply these immediately. A membership change and everything after
+   * it are left for the next `Ready`.
+   *
+   * `hardState` is returned unless that of the `Ready` already marks these entries as committed. It
+   * must be saved before anything that depends on them, but needs no sync.
    */
   takeCommitted(): Pick<Ready, 'committedEntries' | 'hardState'> {
     const { log, config } = this.#raft
@@ -225,7 +264,10 @@ export class RawNode {
     if (this.#raft.role === 'leader') handleSnapshotStatus(this.#raft, id, ok)
   }
 
-  /** False while a Ready is out that was not advanced yet. */
+  /**
+   * Returns whether there is work for `ready` to return. It is false until the previous `Ready` has
+   * been advanced.
+   */
   hasReady(): boolean {
     const { log, messages, readStates, ownVote, isBroadcastDue } = this.#raft
     if (this.#outstanding) return false
@@ -269,7 +311,9 @@ export class RawNode {
     return ready
   }
 
-  /** All of the Ready is done: saved, in the Storage, sent, applied. */
+  /**
+   * Confirms that `ready` is fully processed: persisted, added to the `Storage`, sent and applied.
+   */
   advance(ready: Ready): void {
     const raft = this.#raft
     assert(
@@ -279,14 +323,14 @@ export class RawNode {
     const { ownVote } = this.#outstanding
     this.#outstanding = undefined
     this.#markSaved(ready)
-    // The vote counts from now on, if it is still for the same campaign.
+    // The member's own vote is now durable. Count it if the same campaign is still running.
     if (ownVote && ownVote.term === raft.term && ownVote.role === raft.role) {
       countVote(raft, raft.id, true)
     }
     if (raft.role === 'leader') acknowledgeSelf(raft)
   }
 
-  /** As in status(), which costs too much to be asked for every answer. */
+  /** The current term. `status()` also has it, but is too expensive to call for every response. */
   get term(): number {
     return this.#raft.term
   }
@@ -353,7 +397,7 @@ export class RawNode {
   }
 }
 
-/** Term 0: it comes from inside this member. */
+/** Builds a message that originates in this member, which is indicated by term 0. */
 const localMessage = (type: MessageType, from: bigint, entries: Entry[]): Message => ({
   type,
   to: noMember,

@@ -1,20 +1,24 @@
-// read-only.ts: reads that wait for proof that their leader still leads.
+// `ReadOnly` queues read-index requests until a majority has confirmed that this member is still
+// the leader.
 //
-// A leader may have been replaced without knowing it. So a read takes the commit
-// index of the moment it arrives, and waits until a majority has answered a
-// heartbeat that left after that moment (raft dissertation, 6.4). Reads share
-// rounds: all that arrive before the heartbeats of a round have left belong to
-// it. A heartbeat names its round in its context, 8 bytes, and the answer brings
-// it back; an answer to round n also proves all rounds before n.
+// A leader may have been replaced without knowing it. A read therefore records the commit index
+// when it arrives, and waits until a majority has responded to a heartbeat sent after that (Raft
+// dissertation, 6.4).
+//
+// Reads are batched into rounds: all reads that arrive before a round's heartbeats are sent belong
+// to that round. A heartbeat carries its round number as an 8-byte context, which the response
+// echoes. A response for round n also confirms all earlier rounds.
 import type { Message } from '../../protocol/etcd/gen/raft.js'
 import { committedIndex } from './quorum.js'
 
-/** Beyond this many, new reads are dropped; the server asks again after a while. */
+/**
+ * The maximum number of queued reads. Further reads are dropped, and the server retries them later.
+ */
 export const waitingReadsMax = 16_384
 
 interface WaitingRead {
   request: Message
-  /** Commit index when the request arrived. */
+  /** The commit index when the request arrived. */
   index: number
   round: number
 }
@@ -22,7 +26,9 @@ interface WaitingRead {
 export class ReadOnly {
   #waiting: WaitingRead[] = []
   #round = 0
-  /** The heartbeats of the newest round have not left yet. */
+  /**
+   * Whether the heartbeats of the newest round are still unsent, so that more reads can join it.
+   */
   #isRoundOpen = false
   readonly #ackedRounds = new Map<bigint, number>()
 
@@ -30,7 +36,10 @@ export class ReadOnly {
     return this.#waiting.length
   }
 
-  /** True if this read opens a round, so that heartbeats have to go out. */
+  /**
+   * Queues a read. Returns true if it starts a new round, in which case the caller must broadcast
+   * heartbeats.
+   */
   add(request: Message, index: number): boolean {
     const startsRound = !this.#isRoundOpen
     if (startsRound) this.#round++
@@ -39,12 +48,18 @@ export class ReadOnly {
     return startsRound
   }
 
-  /** The messages made so far leave now: later reads need a round of their own. */
+  /**
+   * Closes the current round because its heartbeats are about to be sent. Later reads start a new
+   * round.
+   */
   closeRound(): void {
     this.#isRoundOpen = false
   }
 
-  /** For any heartbeat while reads wait: a lost round is so repeated by the next beat. */
+  /**
+   * Returns the context for a heartbeat, or undefined if no reads are waiting. Every heartbeat
+   * carries it, so the next one repeats a lost round.
+   */
   context(): Buffer | undefined {
     if (this.#waiting.length === 0) return undefined
     const context = Buffer.alloc(8)
@@ -54,12 +69,16 @@ export class ReadOnly {
 
   acknowledge(from: bigint, context: Buffer): void {
     if (context.length !== 8) return
-    const round = Number(context.readBigUInt64LE()) // a count of ours, far below 2^53
+    // This is our own round counter, far below 2^53.
+    const round = Number(context.readBigUInt64LE()) 
     if (round > this.#round || round <= (this.#ackedRounds.get(from) ?? 0)) return
     this.#ackedRounds.set(from, round)
   }
 
-  /** Takes out the reads that a majority has confirmed; the leader confirms its own rounds. */
+  /**
+   * Removes and returns the reads that a majority has confirmed. The leader counts as confirming
+   * all of its own rounds.
+   */
   takeConfirmed(voters: readonly bigint[], selfId: bigint): WaitingRead[] {
     const round = committedIndex(voters, (id) =>
       id === selfId ? this.#round : (this.#ackedRounds.get(id) ?? 0),

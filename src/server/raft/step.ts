@@ -1,5 +1,5 @@
-// step.ts: where messages and ticks enter: first the rules about terms and
-// votes, which are the same for all roles, then on to the role.
+// This module dispatches messages and ticks in the Raft core. It first applies the rules for terms
+// and votes, which are the same for all roles, and then calls the handler of the current role.
 import { type Message, MessageType } from '../../protocol/etcd/gen/raft.js'
 import { campaignIfEligible, campaignTransfer, stepCandidate } from './candidate.js'
 import { describeMessage } from './describe.js'
@@ -7,6 +7,10 @@ import { stepFollower } from './follower.js'
 import { stepLeader, tickLeader } from './leader.js'
 import { noMember, type Raft } from './raft.js'
 
+/**
+ * Advances the member's logical clock by one tick, and starts an election if the election timeout
+ * has expired.
+ */
 export function tick(raft: Raft): void {
   if (raft.role === 'leader') {
     tickLeader(raft)
@@ -18,9 +22,9 @@ export function tick(raft: Raft): void {
   campaignIfEligible(raft, raft.config.preVote ? 'preElection' : 'election')
 }
 
-/** False: a proposal in the message was dropped. */
+/** Handles one message. Returns false if the message was a proposal and was dropped. */
 export function step(raft: Raft, message: Message): boolean {
-  // Term 0: a proposal or a request to read, bound to no term.
+  // Proposals and read requests have term 0 and pass both term checks.
   if (message.term > raft.term && !handleHigherTerm(raft, message)) return true
   if (message.term > 0 && message.term < raft.term) {
     handleLowerTerm(raft, message)
@@ -32,7 +36,8 @@ export function step(raft: Raft, message: Message): boolean {
       handleVoteRequest(raft, message)
       return true
     case MessageType.MsgTimeoutNow:
-      // The leader wants this member in its place. One that campaigns already goes on.
+      // The leader is transferring leadership to this member. A campaign that is already running
+      // continues.
       if (raft.role === 'follower') campaignIfEligible(raft, 'transfer')
       return true
     default:
@@ -46,7 +51,10 @@ function stepRole(raft: Raft, message: Message): boolean {
   return stepCandidate(raft, message)
 }
 
-/** False: the message is ignored. Otherwise this member may be a follower in its term now. */
+/**
+ * Handles a message with a higher term, which usually makes this member a follower in that term.
+ * Returns false if the message must be ignored.
+ */
 function handleHigherTerm(raft: Raft, message: Message): boolean {
   const { type } = message
   const isVote = type === MessageType.MsgVote || type === MessageType.MsgPreVote
@@ -54,7 +62,7 @@ function handleHigherTerm(raft: Raft, message: Message): boolean {
     raft.trace?.(`hears its leader, ignores ${describeMessage(message)}`)
     return false
   }
-  // A pre-vote speaks of a term that nobody has entered, and so does its grant.
+  // A pre-vote request and its grant carry a future term that no member has entered yet.
   if (type === MessageType.MsgPreVote) return true
   if (type === MessageType.MsgPreVoteResp && !message.reject) return true
   const isFromLeader =
@@ -63,7 +71,10 @@ function handleHigherTerm(raft: Raft, message: Message): boolean {
   return true
 }
 
-/** A leader was heard of within the shortest election timeout (raft dissertation, 4.2.3). */
+/**
+ * Returns whether the leader has made contact within the minimum election timeout (Raft
+ * dissertation, 4.2.3).
+ */
 function isInLease(raft: Raft): boolean {
   const { checkQuorum, electionTicks } = raft.config
   return checkQuorum && raft.leader !== noMember && raft.electionElapsed < electionTicks
@@ -74,18 +85,23 @@ function handleLowerTerm(raft: Raft, message: Message): void {
   const { checkQuorum, preVote } = raft.config
   const isFromLeader = type === MessageType.MsgApp || type === MessageType.MsgHeartbeat
   if (isFromLeader && (checkQuorum || preVote)) {
-    // A leader of an old term, or this member rose alone and nobody heeds its
-    // votes (isInLease): only its term in an answer ends that.
+    // Either the sender is the leader of an old term, or this member raised its term while
+    // partitioned and the others ignore its vote requests (`isInLease`). Only a response that
+    // carries the higher term resolves this.
     raft.send({ type: MessageType.MsgAppResp, to })
   } else if (type === MessageType.MsgPreVote) {
-    // Silence could leave a cluster that mixes both settings without a leader.
+    // Not responding could leave a cluster without a leader if only some of its members use
+    // pre-vote.
     raft.send({ type: MessageType.MsgPreVoteResp, to, reject: true })
   } else {
     raft.trace?.(`ignores, at term ${raft.term}: ${describeMessage(message)}`)
   }
 }
 
-/** Learners answer too: one may be a voter without knowing it yet, and its vote be needed. */
+/**
+ * Grants or rejects a vote or pre-vote. Learners respond too: a learner may have been promoted
+ * without knowing it yet, and its vote may be needed.
+ */
 function handleVoteRequest(raft: Raft, message: Message): void {
   const { from: to, index, logTerm, term } = message
   const isPreVote = message.type === MessageType.MsgPreVote
@@ -100,7 +116,7 @@ function handleVoteRequest(raft: Raft, message: Message): void {
     raft.send({ type, to, reject: true })
     return
   }
-  // The term asked for, not the own one: for a pre-vote they differ.
+  // Respond with the term of the request, which for a pre-vote differs from this member's term.
   raft.send({ type, to, term })
   if (isPreVote) return
   raft.electionElapsed = 0

@@ -1,12 +1,13 @@
-// storage.ts: the part of the log that is safe, as raft reads it back.
+// `Storage` is the read-only interface through which the Raft core reads the persisted part of its
+// log.
 //
-// Raft never writes here. The driver saves what a Ready holds, then adds it to
-// this storage, then calls advance(); from that moment raft reads those entries
-// here and forgets its own copy. All reads are synchronous, so a server keeps
-// the recent log in memory (MemoryStorage below) beside the file it came from.
+// The core never writes to it. The caller persists a `Ready`, adds its contents to the storage and
+// calls `RawNode.advance`; the core then drops its own copy of those entries and reads them from
+// here. All reads are synchronous, so a server keeps the recent log in a `MemoryStorage` in
+// addition to the file on disk.
 //
-//     compacted | first ........ last | not yet stable (log-unstable.ts)
-//               ^ the term of first - 1 is still known: it anchors the next append
+//     compacted | first ........ last | not yet persisted (Unstable)
+//               ^ the term of first - 1 is kept, to match the next append against
 import { strict as assert } from 'node:assert'
 import {
   ConfState,
@@ -17,30 +18,37 @@ import {
 
 export interface Storage {
   /**
-   * What a member knew when it stopped; read once, at the start. The confState
-   * is the one in force at the index that is given to raft as applied.
+   * Returns the state that the member had when it stopped; it is read at startup. `confState` is
+   * the configuration at the index passed as `RaftConfig.applied`.
    */
   initialState(): { hardState: HardState; confState: ConfState }
   /**
-   * Entries lo <= index < hi, cut after bytesMax, but at least one. The range must lie in
-   * [firstIndex, lastIndex + 1].
+   * Returns the entries in [lo, hi), limited to `bytesMax` but at least one. The range must lie
+   * within [firstIndex, lastIndex + 1].
    */
   entries(lo: number, hi: number, bytesMax: number): Entry[]
-  /** Known for firstIndex - 1 <= index <= lastIndex; undefined elsewhere. */
+  /**
+   * Returns the term at `index` if firstIndex - 1 <= index <= lastIndex, and undefined otherwise.
+   */
   term(index: number): number | undefined
   firstIndex(): number
   lastIndex(): number
-  /** The newest snapshot to bring a slow member up, or undefined if none can be made now. */
+  /**
+   * Returns the newest snapshot for catching up a slow member, or undefined if none is available
+   * now.
+   */
   snapshot(): Snapshot | undefined
 }
 
-/** What an entry counts for in a size limit: its data, and a little for the rest. */
+/** Returns the size of an entry for the purpose of size limits: its data plus a fixed overhead. */
 export const entryBytes = (entry: Entry): number => (entry.Data?.length ?? 0) + 16
 
 export const entriesBytes = (entries: readonly Entry[]): number =>
   entries.reduce((sum, entry) => sum + entryBytes(entry), 0)
 
-/** entries[from..to), as many of the first as fit into bytesMax, but at least one. */
+/**
+ * Returns the longest prefix of entries[from..to) that fits in `bytesMax`, but at least one entry.
+ */
 export function sliceToBytes(
   entries: readonly Entry[],
   range: { from: number; to: number },
@@ -48,7 +56,7 @@ export function sliceToBytes(
 ): Entry[] {
   let bytes = 0
   let end = range.from
-  // Looks before it copies: the tail behind a small limit may be long.
+  // Measure before copying, because the range may be much longer than the limit allows.
   for (; end < range.to; end++) {
     const entry = entries[end]
     if (entry === undefined) break
@@ -60,14 +68,15 @@ export function sliceToBytes(
 
 export const emptyConfState = (): ConfState => ConfState.fromPartial({})
 
+/** A `Storage` that keeps the uncompacted log in memory. */
 export class MemoryStorage implements Storage {
   #hardState: HardState = { term: 0, vote: 0n, commit: 0 }
   #snapshot: Snapshot | undefined
   #confState: ConfState = emptyConfState()
-  /** Index and term of the entry just before #entries[0]. */
+  /** The index and term of the entry just before `#entries[0]`. */
   #lastCompacted = { index: 0, term: 0 }
   #entries: Entry[] = []
-  /** Of #entries, as entriesBytes() counts. */
+  /** The total size of `#entries`, as measured by `entriesBytes`. */
   bytes = 0
 
   initialState(): { hardState: HardState; confState: ConfState } {
@@ -100,7 +109,7 @@ export class MemoryStorage implements Storage {
     return this.#snapshot
   }
 
-  /** Index of the first entry of the longest tail that counts for at most so many bytes. */
+  /** Returns the first index of the longest log suffix that fits in `bytesMax`. */
   tailWithin(bytesMax: number): number {
     let remainingBytes = this.bytes
     let offset = 0
@@ -116,13 +125,13 @@ export class MemoryStorage implements Storage {
     this.#hardState = hardState
   }
 
-  /** Adds entries; from the first of them on they replace what was there. */
+  /** Appends entries, replacing any existing entries from the first new index on. */
   append(entries: readonly Entry[]): void {
     const first = entries[0]
     if (first === undefined) return
     const keepCount = first.Index - this.firstIndex()
     if (keepCount < 0) {
-      // The start of the batch is compacted here already.
+      // Skip the start of the batch, which is already compacted.
       this.append(entries.slice(-keepCount))
       return
     }
@@ -138,7 +147,7 @@ export class MemoryStorage implements Storage {
     this.bytes += entriesBytes(entries)
   }
 
-  /** Replaces everything by a snapshot that a leader sent, or that the disk held. */
+  /** Replaces all contents with a snapshot that was received from a leader or loaded from disk. */
   applySnapshot(snapshot: Snapshot): void {
     const { index, term, conf_state } = snapshotMetadata(snapshot)
     this.#snapshot = snapshot
@@ -148,7 +157,7 @@ export class MemoryStorage implements Storage {
     this.bytes = 0
   }
 
-  /** Remembers a snapshot of what was applied up to index, and keeps the log. */
+  /** Records a snapshot of the state applied up to `index`, without truncating the log. */
   createSnapshot(index: number, confState: ConfState, data: Buffer): Snapshot {
     const term = this.term(index)
     assert(
@@ -160,7 +169,7 @@ export class MemoryStorage implements Storage {
     return this.#snapshot
   }
 
-  /** Forgets entries up to and including index; the term of that one stays known. */
+  /** Discards the entries up to and including `index`. The term of that entry remains available. */
   compact(index: number): void {
     const term = this.term(index)
     assert(
@@ -174,6 +183,7 @@ export class MemoryStorage implements Storage {
   }
 }
 
+/** Returns the metadata of `snapshot`, asserting that it is present. */
 export function snapshotMetadata(snapshot: Snapshot): {
   index: number
   term: number

@@ -1,5 +1,5 @@
-// tracker.ts: the members as this one sees them: who votes, who learns, how far
-// each one is, and who has voted in the election under way.
+// `ProgressTracker` holds one member's view of the Raft cluster: the voters and learners, the
+// replication progress of each, and the votes of the current election.
 
 import type { ConfState } from '../../protocol/etcd/gen/raft.js'
 import { type Membership, toConfState } from './conf-change.js'
@@ -10,7 +10,10 @@ import { committedIndex, type VoteResult, voteResult } from './quorum.js'
 export class ProgressTracker {
   readonly #inflightLimits: InflightLimits
   #membership: Membership = { voters: [], learners: [] }
-  /** Of every voter and learner, by ascending id: loops over it emit messages in that order. */
+  /**
+   * The progress of every voter and learner, in ascending ID order, so that loops over it emit
+   * messages in that order.
+   */
   #progress = new Map<bigint, Progress>()
   readonly #votes = new Map<bigint, boolean>()
 
@@ -38,7 +41,10 @@ export class ProgressTracker {
     return this.#progress.get(id)?.isLearner === false
   }
 
-  /** Newcomers start as probes at lastIndex; those who stay keep what is known of them. */
+  /**
+   * Activates `membership`. New members start in the probe state at `lastIndex`, and existing
+   * members keep their progress.
+   */
   setMembership(membership: Membership, lastIndex: number): void {
     const oldProgress = this.#progress
     const newProgress = new Map<bigint, Progress>()
@@ -46,7 +52,8 @@ export class ProgressTracker {
     const ids = [...membership.voters, ...membership.learners]
     for (const id of ids.sort((a, b) => (a < b ? -1 : 1))) {
       const isLearner = learners.has(id)
-      // Active at first, so that the next check for a quorum gives it time to speak up.
+      // A new member starts as active, so that it has time to respond before a quorum check counts
+      // it as down.
       const progress =
         oldProgress.get(id) ?? this.#newProgress(Math.max(lastIndex, 1), isLearner, true)
       progress.isLearner = isLearner
@@ -56,7 +63,9 @@ export class ProgressTracker {
     this.#progress = newProgress
   }
 
-  /** A new term: nothing is known of any log. */
+  /**
+   * Discards all votes and progress for a new term. Every member is probed again from index `next`.
+   */
   reset(next: number): void {
     this.resetVotes()
     for (const [id, { isLearner }] of this.#progress) {
@@ -64,12 +73,12 @@ export class ProgressTracker {
     }
   }
 
-  /** The highest index that a majority of the voters holds. */
+  /** Returns the highest index that a majority of the voters has stored. */
   committed(): number {
     return committedIndex(this.voters, (id) => this.#progress.get(id)?.match ?? 0)
   }
 
-  /** Has a majority, this member included, been heard of lately? */
+  /** Returns whether a majority, counting this member, has been active recently. */
   isQuorumActive(selfId: bigint): boolean {
     const active = new Map<bigint, boolean>()
     for (const id of this.voters) {
@@ -82,7 +91,10 @@ export class ProgressTracker {
     this.#votes.clear()
   }
 
-  /** The first answer of a member stands: a repeated message is no second vote. */
+  /**
+   * Records a vote and returns the state of the election. Only a member's first vote counts, so
+   * duplicate messages have no effect.
+   */
   recordVote(id: bigint, granted: boolean): VoteResult {
     if (!this.#votes.has(id)) this.#votes.set(id, granted)
     return voteResult(this.voters, this.#votes)

@@ -1,7 +1,9 @@
-// checkpoint.ts: the whole state as the buckets of an etcd database, or what one lacks of it.
+// This module captures the state of a member as the buckets of an etcd database, either in full or
+// only the part that an existing database file lacks. Writing these buckets to disk is called a
+// checkpoint.
 //
-// What is captured is a view that later writes leave alone, so that it can be written while
-// requests go on.
+// A capture is a view that later writes do not change, so it can be written to disk while requests
+// are being served.
 import type { AppliedState } from '../../storage/apply/state.js'
 import type { AuthRecords } from '../../storage/auth/store.js'
 import type { Bucket, Item } from '../../storage/bbolt/writer.js'
@@ -11,26 +13,36 @@ import type { WatchHub } from '../../storage/mvcc/watch-hub.js'
 import * as schema from '../../storage/schema.js'
 import type { Membership } from '../membership/membership.js'
 
-/** Everything that the buckets hold, and who watches the keys. */
+/** The state of a member: everything that the buckets store, plus the watchers. */
 export interface MemberState extends AppliedState {
   hub: WatchHub
   membership: Membership
 }
 
+/** The position of an entry in the Raft log. */
 export interface LogPosition {
   index: number
   term: number
 }
 
-/** What a database on disk has, which is going to be added to. */
+/** Describes the contents of an existing database file that is about to be appended to. */
 export interface SavedRevisions {
-  /** It has the records of all revisions up to this one, even those that were removed since. */
+  /**
+   * The file has the records of all revisions up to this one, including records that have since
+   * been compacted in memory.
+   */
   readonly revision: number
-  /** The compaction whose removals it has seen; a later one is left to who opens it. */
+  /**
+   * The last compaction whose records were removed from the file. A later compaction is executed by
+   * whichever program opens the file.
+   */
   readonly finishedCompactRevision: number
 }
 
-/** The ten buckets by name, as they are now. Of the keys only what `saved` lacks. */
+/**
+ * Captures the current contents of all ten buckets. If `saved` is given, the key bucket contains
+ * only the records that the file lacks.
+ */
 export function captureBuckets(
   state: MemberState,
   position: LogPosition,
@@ -57,8 +69,8 @@ export function captureBuckets(
 const emptyBuffer = Buffer.alloc(0)
 
 /**
- * Iterated anew each time, over a view taken once: the list only grows at its end, and a
- * compaction puts another in its place.
+ * Returns the key records from revision `from` on. The result can be iterated repeatedly and does
+ * not change, because the list only grows at its end and a compaction replaces it with a new list.
  */
 function keyItems(store: Store, from: number): Iterable<Item> {
   const { list, start } = store.recordsFrom(from)
@@ -83,7 +95,7 @@ function leaseItems(lessor: Lessor): Item[] {
   )
 }
 
-/** The flag appears once it was set, as in etcd. */
+/** As in etcd, the enabled flag is stored only after it has been set once. */
 function authItems({ enabled, revision }: AuthRecords): Item[] {
   const flag =
     enabled === undefined
@@ -92,7 +104,7 @@ function authItems({ enabled, revision }: AuthRecords): Item[] {
   return [...flag, { key: schema.authKey.revision, value: schema.encodeUint64(revision) }]
 }
 
-/** Each key appears once there is something to say. */
+/** Each key is stored only once it has a value. */
 function clusterItems({ agreedVersion, downgrade }: Membership): Item[] {
   const items: Item[] = []
   if (agreedVersion !== undefined) {
@@ -152,7 +164,10 @@ function metaItems(
 
 const sortByKey = (items: Item[]): Item[] => items.sort((a, b) => Buffer.compare(a.key, b.key))
 
-/** The cluster as a .snap file describes it. */
+/**
+ * Returns the members and the cluster version in the form that a .snap file stores (the tree of the
+ * v2 store).
+ */
 export function snapTree(membership: Membership) {
   const { agreedVersion } = membership
   return {

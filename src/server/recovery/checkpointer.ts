@@ -1,12 +1,13 @@
-// checkpointer.ts: when the state goes to its files. The log is the durable truth, and the database
-// may be any older applied state; but a start repeats what it lacks, and people look into it. So it
-// follows
+// `Checkpointer` decides when the state is written to the database file (a checkpoint). The WAL is
+// the durable source of truth, so the database may hold any older applied state. However, a start
+// must replay the entries that the database lacks, and users inspect the file. A checkpoint is
+// therefore written:
 //
-//     once nothing was written for a second,
-//     at the latest after some seconds, or after so many entries or bytes,
+//     once there has been no write for a second, and
+//     at the latest after a few seconds, or after a limit of entries or bytes.
 //
-// and rests in proportion to what it costs. Writing all of a large database anew never holds up a
-// stop: what is not on its way to the disk in half a second stays in the log alone.
+// The pause after a checkpoint is proportional to its duration. Rewriting a large database never
+// delays a shutdown: whatever cannot be written within half a second remains only in the WAL.
 import { setImmediate } from 'node:timers/promises'
 import type { Timer } from '../../platform/clock.js'
 import { isDiskFullError, originalError } from '../../platform/system-error.js'
@@ -21,15 +22,26 @@ import { type SavedIndexes, StateFiles, type StateFilesDeps, TooLongError } from
 
 const quietPeriodMs = 1_000
 const lagMsMax = 5_000
-/** Of log entries. It also keeps short what is left to do when the member stops. */
+/**
+ * How many bytes of log entries the database may lag behind. This also limits the work that is left
+ * when the member stops.
+ */
 const lagBytesMax = 32 * 1024 * 1024
-/** Rest before what nothing urges, in parts of the time that the last one took. */
+/**
+ * The pause before a checkpoint that is not urgent, as a multiple of the duration of the previous
+ * one.
+ */
 const cooldownFactor = 10
-/** A disk that is full does not have room again at once. */
+/**
+ * The pause after a failure, because a full disk is unlikely to have free space again immediately.
+ */
 const failureCooldownMs = 5_000
-/** For everything that is left to do when the member stops. */
+/** The time limit for all checkpoint work that remains when the member stops. */
 const shutdownTimeoutMs = 500
-/** The log has the same disk, and each of its syncs, with the writes in it, waits for so much. */
+/**
+ * The database is synced after this many bytes. The WAL shares the disk, so each WAL sync, and
+ * every write in it, may have to wait for that much data.
+ */
 const syncBytes = 256 * 1024
 
 export class Checkpointer {
@@ -39,7 +51,7 @@ export class Checkpointer {
   readonly #failureLogThrottle: LogThrottle
   #unsavedBytes = 0
   #appliedAtMs = 0
-  /** When the oldest entry was applied that the database lacks. */
+  /** The time at which the oldest entry that the database lacks was applied. */
   #behindSinceMs = 0
   #cooldownUntilMs = 0
   #snapshotCooldownUntilMs = 0
@@ -49,7 +61,10 @@ export class Checkpointer {
   #isSuspended = false
   #deadlineMs = Number.POSITIVE_INFINITY
 
-  /** `entriesMax`: applied entries that the database may lack, apart from what comes meanwhile. */
+  /**
+   * `entriesMax` is the number of applied entries that the database may lack, not counting those
+   * that are applied during a checkpoint.
+   */
   constructor(deps: StateFilesDeps, entriesMax: number, index: SavedIndexes) {
     this.#deps = deps
     this.#entriesMax = entriesMax
@@ -57,37 +72,43 @@ export class Checkpointer {
     this.#failureLogThrottle = new LogThrottle(deps.clock)
   }
 
-  /** Begins a checkpoint when one is due and none is under way. */
+  /** Records applied entries, and starts a checkpoint if one is due and none is running. */
   onApplied(entries: readonly Entry[]): void {
     const nowMs = this.#deps.clock.now()
     if (this.#unsavedBytes === 0) this.#behindSinceMs = nowMs
-    // An entry without data moves the state on, too.
+    // Add 1 per entry, because an entry without data also advances the state.
     for (const { Data } of entries) this.#unsavedBytes += 1 + (Data?.length ?? 0)
     this.#appliedAtMs = nowMs
     this.#schedule()
   }
 
-  /** The files are about to be replaced: nothing is written until jumpTo(). */
+  /**
+   * Suspends checkpoints until `jumpTo` is called, because the files are about to be replaced.
+   * Resolves when none is running.
+   */
   async suspend(): Promise<void> {
     this.#isSuspended = true
     await this.#running
   }
 
-  /** The files were replaced by others that stand at `index`. */
+  /** Resumes checkpoints after the files were replaced by a snapshot at `index`. */
   jumpTo(index: number): void {
     this.#files.jumpTo(index)
     this.#unsavedBytes = 0
     this.#isSuspended = false
   }
 
-  /** Resolves when no checkpoint is under way: one may begin as soon as another ends. */
+  /**
+   * Resolves when no checkpoint is running. It loops because one may start as soon as another
+   * finishes.
+   */
   async idle(): Promise<void> {
     while (this.#running !== undefined) await this.#running
   }
 
   /**
-   * Writes nothing any more, and resolves when what is under way has ended. The files belong to
-   * whoever starts on them next, who may do so in this process.
+   * Stops writing checkpoints, and resolves when the running one has finished. After that, another
+   * member may use the files, possibly in this same process.
    */
   async abandon(): Promise<void> {
     this.#isSuspended = true
@@ -96,8 +117,9 @@ export class Checkpointer {
   }
 
   /**
-   * Resolves when a large database has what a compaction is going to remove from memory, as far as
-   * that is possible. Without these records it could not be added to.
+   * Resolves when a large database contains the records that a compaction is about to remove from
+   * memory, as far as that is possible. Without these records, the file could no longer be appended
+   * to.
    */
   async beforeRemoval(): Promise<void> {
     if (this.#files.isSmall) return
@@ -108,7 +130,10 @@ export class Checkpointer {
     await this.#running
   }
 
-  /** Writes what is not written yet, unless that takes long. @throws when it cannot */
+  /**
+   * Writes a final checkpoint, unless that takes too long or the disk is full.
+   * @throws on any other write error
+   */
   async close(): Promise<void> {
     const { clock, logger, position } = this.#deps
     this.#deadlineMs = clock.now() + shutdownTimeoutMs
@@ -121,17 +146,17 @@ export class Checkpointer {
     } catch (thrown) {
       const error = originalError(thrown)
       if (!isDiskFullError(error) && !(error instanceof TooLongError)) throw error
-      // The log holds everything, and the next start reads it.
+      // The WAL contains everything, and the next start replays it.
       logger.info('left the last checkpoint out', { reason: (error as Error).message })
     }
   }
 
-  /** Nothing new is begun. */
+  /** Whether no new checkpoint may be started. */
   get #isDisabled(): boolean {
     return this.#isSuspended || this.#isClosing
   }
 
-  /** The member stops. */
+  /** Whether the member is shutting down. */
   get #isClosing(): boolean {
     return this.#deadlineMs < Number.POSITIVE_INFINITY
   }
@@ -140,7 +165,7 @@ export class Checkpointer {
     return this.#deps.position().index - this.#files.index.database
   }
 
-  /** Begins what is due, or comes back when it will be. */
+  /** Starts a checkpoint if one is due, or sets a timer for the time when it will be. */
   #schedule(): void {
     if (this.#running !== undefined || this.#isDisabled || this.#entriesBehind <= 0) return
     const { clock } = this.#deps
@@ -186,7 +211,7 @@ export class Checkpointer {
         finish(true)
       },
       (error: Error) => {
-        // The log still holds everything; the next checkpoint may fare better.
+        // The WAL still contains everything, and the next checkpoint may succeed.
         if (!(error instanceof TooLongError) && this.#failureLogThrottle.shouldLogFailure()) {
           logger.warn('failed to write a checkpoint', { error: error.message })
         }
@@ -209,14 +234,17 @@ export class Checkpointer {
     }
   }
 
-  /** A turn for other work, and the end of this one when there is no more time for it. */
+  /** Yields to the event loop, and aborts the checkpoint if the shutdown deadline has passed. */
   async #pause(): Promise<void> {
     await setImmediate()
     if (this.#deps.clock.now() > this.#deadlineMs) throw new TooLongError('no time is left')
   }
 }
 
-/** The checkpoints of a member that was recovered. Undefined when nothing is kept on disk. */
+/**
+ * Creates the checkpointer of a recovered member. Returns undefined if the member keeps nothing on
+ * disk.
+ */
 export function newCheckpointer(
   config: ServerConfig,
   { snapDir, state, wal, consistent, snapshotIndex }: RecoveredMember,

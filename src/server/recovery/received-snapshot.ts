@@ -1,11 +1,11 @@
-// received-snapshot.ts: a database that a leader sent, from its arrival to its place.
+// This module receives a database snapshot from the leader and installs it, in three steps:
 //
-//     body ──► INDEX.snap.db.part ──► INDEX.snap.db      before raft hears of the snapshot
-//     raft takes it: .snap file, snapshot record in the log
-//     state read from INDEX.snap.db, then the file becomes db
+//     1. body ──► INDEX.snap.db.part ──► INDEX.snap.db, before Raft sees the snapshot
+//     2. Raft accepts it: the .snap file and a snapshot record in the WAL are written
+//     3. the state is loaded from INDEX.snap.db, and that file is renamed to db
 //
-// A crash between the last two steps leaves a log that starts after the database: recovery finds
-// INDEX.snap.db and puts it in its place.
+// A crash between the last two steps leaves a log that starts after the database. Recovery then
+// finds INDEX.snap.db and renames it to db.
 
 import type { Files } from '../../platform/files.js'
 import type { Message, Snapshot } from '../../protocol/etcd/gen/raft.js'
@@ -18,13 +18,17 @@ import { adoptDatabase, receivedDbName, receivedDbSuffix, restoreState } from '.
 
 const partialSuffix = '.part'
 
-/** Saves the body of a MsgSnap, lastingly. @throws when it broke off or cannot be saved */
+/**
+ * Durably saves the body of a MsgSnap.
+ * @throws if the body is cut off or cannot be saved
+ */
 type ReceiveDatabase = (message: Message, body: AsyncIterable<Buffer>) => Promise<void>
 
 /**
- * A leader that has lost sight of this member may send the same database again while the first one
- * still goes to the disk. They would have the same name, and the half of one could pass for the
- * whole of the other; so the second is refused, and the leader asks again soon.
+ * Returns the function that saves received databases. A leader that has lost contact with this
+ * member may send the same database again while the first copy is still being written. Both would
+ * have the same file name, and a partial copy could be mistaken for a complete one. The second
+ * transfer is therefore rejected, and the leader retries soon.
  */
 export function databaseReceiver(snapDir: string, files: Files): ReceiveDatabase {
   const filesInProgress = new Set<string>()
@@ -62,7 +66,10 @@ async function writeReceivedFile(
   await files.rename(partialFile, file)
 }
 
-/** The log names a snapshot only after its file and its database are on disk. */
+/**
+ * Writes the .snap file, and then the snapshot record. The WAL may refer to a snapshot only after
+ * its .snap file and its database are on disk.
+ */
 export async function saveSnapshot(
   snapshot: Snapshot,
   { snapDir, wal }: RecoveredMember,
@@ -74,7 +81,9 @@ export async function saveSnapshot(
   await wal.saveSnapshot({ index, term, ...(conf_state ? { confState: conf_state } : {}) })
 }
 
-/** Replaces state and database by a snapshot that was saved; says where they stand now. */
+/**
+ * Replaces the state and the database with a saved snapshot, and returns their new log position.
+ */
 export async function installSnapshot(
   snapshot: Snapshot,
   { snapDir, state, wal }: RecoveredMember,
@@ -82,7 +91,8 @@ export async function installSnapshot(
 ): Promise<LogPosition> {
   if (snapDir === undefined) throw new Error('a snapshot came to a member without a directory')
   const index = snapshotIndexOf(snapshot)
-  // Not the term that the database names: etcd 3.4 writes none.
+  // Take the term from the snapshot rather than from the database, because etcd 3.4 stores none
+  // there.
   const term = snapshot.metadata?.term ?? 0
   await restoreState(`${snapDir}/${receivedDbName(index)}`, state, files)
   reconcileMembers(state.membership, fromRaftSnapshot(snapshot), [])
@@ -93,7 +103,10 @@ export async function installSnapshot(
   return { index, term }
 }
 
-/** Databases that raft had no use for, and parts of some: each is as large as the whole state. */
+/**
+ * Removes unused and partial received databases up to `index`, because each can be as large as the
+ * whole state.
+ */
 async function removeStaleDatabases(snapDir: string, index: number, files: Files): Promise<void> {
   const newestName = receivedDbName(index)
   for (const name of await files.list(snapDir)) {

@@ -1,8 +1,8 @@
-// recover.ts: brings one member's state up from its data directory, or makes a new one.
+// This module recovers the state of a member from its data directory, or bootstraps a new member.
 //
-// The database holds the state at its consistent index, the log all entries after the newest
-// snapshot. The snapshot index is never above the consistent index; entries between the two have
-// had their effect, those above it are applied once raft says that they are committed.
+// The database holds the state at its consistent index, and the WAL holds all entries after the
+// newest snapshot. The snapshot index is never above the consistent index. Entries between the two
+// have already taken effect, and later entries are applied once Raft reports them as committed.
 
 import type { Files } from '../../platform/files.js'
 import * as raft from '../../protocol/etcd/gen/raft.js'
@@ -36,34 +36,46 @@ import { MemoryStorage } from '../raft/storage.js'
 import { captureBuckets, type LogPosition, type MemberState } from './checkpoint.js'
 import { adoptDatabase, receivedDbName, restoreState } from './restore-state.js'
 
-/** A member that is ready to take part: state at `consistent`, log after `snapshotIndex`. */
+/**
+ * Everything that a member needs to start: its state at `consistent`, and its log after
+ * `snapshotIndex`.
+ */
 export interface RecoveredMember {
   state: MemberState
   memberId: bigint
   clusterId: bigint
   wal: Wal
   log: MemoryStorage
-  /** Where checkpoints go; undefined when nothing is kept on disk. */
+  /** The directory for checkpoints, or undefined if nothing is kept on disk. */
   snapDir: string | undefined
-  /** Members that a joining one has heard of, until its own log names them. */
+  /**
+   * The members that a joining member learned of from its peers. They are used until its own log
+   * contains them.
+   */
   remotes: readonly MemberRecord[]
-  /** The members as they were at `snapshotIndex`. */
+  /** The membership as it was at `snapshotIndex`. */
   snapshotMembership: Membership
-  /** Where raft begins to hand out entries. */
+  /** The index after which Raft replays entries. */
   snapshotIndex: number
-  /** What the state contains already. */
+  /** The position of the last entry that the state reflects. */
   consistent: LogPosition
 }
 
 interface RecoverOptions extends WalOptions {
-  /** Asks the other members, for a new member; undefined when the cluster is new too. */
+  /**
+   * Looks a new member up in the existing cluster. Resolves with undefined if the cluster is new
+   * too.
+   */
   join(config: ServerConfig): Promise<JoinResult | undefined>
 }
 
-/** Builds the empty state of a cluster; called once its id is known. */
+/** Builds the empty state of a cluster. It is called once the cluster ID is known. */
 type StateFactory = (clusterId: bigint) => MemberState
 
-/** @throws DataDirError, CorruptionError, ConfigError */
+/**
+ * Recovers a member from `dataDir`, or bootstraps one if the directory has no WAL.
+ * @throws DataDirError, CorruptionError, ConfigError
+ */
 export async function recoverMember(
   config: ServerConfig,
   dataDir: DataDir,
@@ -83,7 +95,7 @@ export async function recoverMember(
   const state = newState(clusterIdValue)
   const log = newMemoryLog(raftLog.hardState, raftLog.entries, snap)
   const { index, term } = await restoreNewestDatabase(dataDir, state, snap, files)
-  // A database of etcd 3.4 names no term.
+  // A database written by etcd 3.4 stores no term.
   const consistent = { index, term: log.term(index) ?? term }
   checkPosition(dataDir, consistent, { snap, last: openedWal.wal.lastIndex })
   const appliedEntries = openedWal.entries.filter(({ Index }) => Index <= consistent.index)
@@ -102,7 +114,10 @@ export async function recoverMember(
   }
 }
 
-/** The log of a member that is to go on without the others. */
+/**
+ * Implements `--force-new-cluster`: appends entries that remove all other members, and returns the
+ * resulting log.
+ */
 async function forceNewCluster(
   config: ServerConfig,
   { wal, metadata, hardState, entries }: OpenedWal,
@@ -117,7 +132,8 @@ async function forceNewCluster(
     snapshotIndex,
   })
   if (forcedLog.appended.length === 0) return forcedLog
-  // What was restored has a snapshot.
+  // A restored member has a snapshot, so term 1 without a snapshot means that the member has no
+  // data.
   if (hardState.term === 1 && snap === undefined) {
     throw new ConfigError(
       '--force-new-cluster: this member has no data yet, and would begin an empty cluster; ' +
@@ -129,8 +145,8 @@ async function forceNewCluster(
 }
 
 /**
- * The state of the database, or of one that a leader sent when this member stopped before it had
- * taken its place. Without any, the log must have everything from its start.
+ * Loads the state from the database, or from a database that the leader sent if this member stopped
+ * before installing it. If there is no database, the log must be complete from its first entry.
  */
 async function restoreNewestDatabase(
   { dbFile, snapDir, hasDb }: DataDir,
@@ -145,7 +161,10 @@ async function restoreNewestDatabase(
   return restoreState(dbFile, state, files)
 }
 
-/** A member without a past: of a new cluster, or of one that it joins. */
+/**
+ * Creates the files of a member that has never run, either in a new cluster or in one that it
+ * joins.
+ */
 async function bootstrapMember(
   config: ServerConfig,
   dataDir: DataDir,
@@ -165,9 +184,10 @@ async function bootstrapMember(
 }
 
 /**
- * Database and log are written at the same time, as files that are synced together share the
- * journal. They appear in an order that tells a first start which was cut short from a log that is
- * lost: first the log under its unfinished name, then the database, then the log as a log.
+ * Creates the database and the WAL concurrently, because files that are synced together share a
+ * commit of the file system's journal. They appear in an order that distinguishes an interrupted
+ * first start from a lost WAL: first the WAL under a temporary name, then the database, then the
+ * WAL under its final name.
  */
 async function createInitialFiles(
   { dbFile, walDir }: DataDir,
@@ -178,7 +198,7 @@ async function createInitialFiles(
   const first = bootstrap.entries.length > 0 ? { first: bootstrap } : {}
   const walPromise = prepareWal(walDir, walMetadata(bootstrap), { ...options, ...first })
   const databasePromise = saveDatabase(dbFile, buckets, { files: options.files, after: walPromise })
-  // Nothing may write into the directory any more when the start has failed.
+  // Wait for both, because nothing may write to the directory after the start has failed.
   const [walResult, databaseResult] = await Promise.allSettled([walPromise, databasePromise])
   if (walResult.status === 'rejected') throw walResult.reason
   if (databaseResult.status === 'fulfilled') return walResult.value.publish()
@@ -188,7 +208,7 @@ async function createInitialFiles(
 
 const walMetadata = ({ memberId, clusterId }: BootstrapData) => ({ nodeId: memberId, clusterId })
 
-/** The same without a directory: nothing outlives the process. */
+/** Bootstraps a member without a data directory. None of its data outlives the process. */
 export function bootstrapInMemory(config: ServerConfig, newState: StateFactory): RecoveredMember {
   const bootstrap = newClusterBootstrap(config)
   const state = newState(bootstrap.clusterId)
@@ -208,13 +228,13 @@ function initialPositions({ membership }: MemberState) {
   return { snapshotIndex: 0, consistent, snapshotMembership }
 }
 
-/** Accepts everything and keeps nothing. */
+/** Returns a WAL that accepts every write and stores nothing. */
 function memoryWal(): Wal {
   const noop = async () => {}
   return { lastIndex: 0, save: noop, saveSnapshot: noop, release: noop, close: noop }
 }
 
-/** What a member starts from: its ids, and a log that says who the members are. */
+/** The initial data of a new member: its IDs, and a log that lists the initial members. */
 interface BootstrapData {
   memberId: bigint
   clusterId: bigint
@@ -223,7 +243,7 @@ interface BootstrapData {
   log: MemoryStorage
 }
 
-/** A member of a new cluster. */
+/** Returns the initial data of a member of a new cluster. */
 function newClusterBootstrap(config: ServerConfig): BootstrapData {
   const members = initialClusterMembers(config)
   const localMember = members.find(({ name }) => name === config.name)
@@ -235,7 +255,10 @@ function newClusterBootstrap(config: ServerConfig): BootstrapData {
   return { memberId: localMember.id, clusterId: clusterIdValue, hardState, entries, log }
 }
 
-/** A member of a cluster that exists: it knows nothing until a leader tells it. */
+/**
+ * Returns the initial data of a member that joins an existing cluster. Its log is empty until the
+ * leader sends entries.
+ */
 function joinBootstrap({ memberId, clusterId }: JoinResult): BootstrapData {
   const hardState = { term: 0, vote: 0n, commit: 0 }
   return { memberId, clusterId, hardState, entries: [], log: new MemoryStorage() }
@@ -258,8 +281,9 @@ function newMemoryLog(
 }
 
 /**
- * A database without a log is left behind by a first start that was cut short. Otherwise the log
- * is lost, and with it all that no checkpoint has. etcd notes no index before its first entry.
+ * Checks a database that has no WAL. It is accepted if an interrupted first start left it behind.
+ * Otherwise the WAL was lost, along with every write after the last checkpoint. etcd stores no
+ * consistent index before its first entry.
  */
 async function rejectLostWal({ dir, dbFile, walDir, hasUnfinishedLog }: DataDir, files: Files) {
   await using database = await openDatabase(dbFile, { files })
@@ -271,7 +295,7 @@ async function rejectLostWal({ dir, dbFile, walDir, hasUnfinishedLog }: DataDir,
   )
 }
 
-/** Neither a snapshot nor the database may tell of entries that the log does not have. */
+/** Checks that the database is not behind the newest snapshot, and not ahead of the log. */
 function checkPosition(
   { dbFile, walDir }: DataDir,
   consistent: LogPosition,
@@ -292,19 +316,20 @@ function checkPosition(
 
 interface SingleMemberLog {
   hardState: raft.HardState
-  /** Those of the log, and behind them those that are new. */
+  /** The existing entries, followed by the new ones. */
   entries: raft.Entry[]
-  /** To be written to the log. */
+  /** The new entries, which must be written to the WAL. */
   appended: raft.Entry[]
 }
 
 /**
- * Makes one member of a lost cluster a cluster of its own: entries that remove everybody else are
- * appended as if a majority had agreed. For the day when a majority is gone for good; whatever only
- * the others had is lost. All entries stay: after a loss of power nobody knows which of the last
- * ones were committed, and acknowledged, and the database may have them already.
+ * Turns one member of a lost cluster into a single-member cluster, by appending entries that remove
+ * all other members as if a quorum had committed them. This is for a permanent loss of quorum, and
+ * any data that only the other members had is lost. All existing entries are kept: after a power
+ * failure it is unknown which of the last ones were committed and acknowledged, and the database
+ * may already contain them.
  *
- * `confState` is in force before `entries`; `own` is added if it is not there.
+ * `confState` is the configuration before `entries`. `localMember` is added if it is not a member.
  */
 function toSingleMemberLog(
   localMember: MemberRecord,
@@ -326,7 +351,7 @@ function toSingleMemberLog(
   return { hardState, entries: [...log.entries, ...appended], appended }
 }
 
-/** In ascending order. */
+/** Returns the IDs of the members after the changes in `entries`, in ascending order. */
 function memberIds(confState: raft.ConfState | undefined, entries: readonly raft.Entry[]) {
   const ids = new Set([...(confState?.voters ?? []), ...(confState?.learners ?? [])])
   for (const { Type, Data } of entries) {
@@ -342,7 +367,7 @@ function removeMemberChange(id: bigint): raft.ConfChange {
   return { id: 0n, type: raft.ConfChangeType.ConfChangeRemoveNode, node_id: id }
 }
 
-/** The state of a member that has applied nothing yet. */
+/** Returns the state of a member that has not applied any entry yet. */
 export function emptyState(
   config: ServerConfig,
   clusterId: bigint,

@@ -1,5 +1,5 @@
-// restore-state.ts: the state of a member from the buckets of a database: what captureBuckets() of
-// checkpoint.ts wrote, or etcd.
+// This module loads the state of a member from a database file that was written by etcd or from the
+// output of `captureBuckets`.
 
 import type { Files } from '../../platform/files.js'
 import {
@@ -11,7 +11,10 @@ import { type Database, openDatabase } from '../../storage/bbolt/reader.js'
 import * as schema from '../../storage/schema.js'
 import type { LogPosition, MemberState } from './checkpoint.js'
 
-/** Reads every bucket into the state; says which entry the database stands at. */
+/**
+ * Loads every bucket into `state`, and returns the position of the last entry that the database
+ * reflects.
+ */
 export async function restoreState(
   dbFile: string,
   state: MemberState,
@@ -22,7 +25,8 @@ export async function restoreState(
   for await (const { key, value } of bucketItems(database, 'meta')) meta.set(key.toString(), value)
   await restoreNonKeyState(database, state)
   const index = decodeNumber(meta.get(schema.metaKey.consistentIndex.toString()))
-  // etcd 3.4 writes its first members before it counts entries; the log tells of them again.
+  // etcd 3.4 writes its initial members before it records an index. They are added again when the
+  // log is replayed.
   if (index > 0) await restoreMembers(database, state)
   await restoreKeys(database, state, meta)
   return {
@@ -62,7 +66,8 @@ async function restoreKeys(
     scheduledCompactRevision: compactRevision(schema.metaKey.scheduledCompactRevision),
     finishedCompactRevision: compactRevision(schema.metaKey.finishedCompactRevision),
   })
-  // There may be millions: a promise for each would take as long as all the rest.
+  // Iterate by leaf, because there may be millions of records and a promise for each would double
+  // the load time.
   for await (const leaf of database.leaves('key')) {
     const { bytes } = leaf
     for (let itemIndex = 0; itemIndex < leaf.count; itemIndex++) {
@@ -92,14 +97,14 @@ async function* bucketItems(database: Database, bucket: schema.BucketName): Asyn
 const decodeNumber = (value: Buffer | undefined): number =>
   value === undefined ? 0 : (schema.decodeUint64(value) ?? 0)
 
-/** Of a database that a leader sent, while it waits. */
+/** The file suffix of a database that the leader sent and that is not installed yet. */
 export const receivedDbSuffix = '.snap.db'
 
-/** Name of a received database, by the index it stands at. */
+/** Returns the file name of a received database whose state is at `index`. */
 export const receivedDbName = (index: number): string =>
   `${index.toString(16).padStart(16, '0')}${receivedDbSuffix}`
 
-/** Makes a received database the member's own. */
+/** Renames a received database to `db`, replacing the member's database. */
 export async function adoptDatabase(snapDir: string, index: number, files: Files): Promise<void> {
   await files.rename(`${snapDir}/${receivedDbName(index)}`, `${snapDir}/db`)
   await files.syncDir(snapDir)

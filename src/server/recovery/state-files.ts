@@ -1,12 +1,12 @@
-// state-files.ts: the files of the state, db and the newest .snap, and their order. A crash between
-// any two steps leaves a directory that opens:
+// `StateFiles` writes the state of a member to the database file (db) and to .snap files. It uses
+// the following order, so that a crash between any two steps leaves a directory that can be opened:
 //
-//     db → .snap file → snapshot record in the log → old segments go
+//     db → .snap file → snapshot record in the WAL → old WAL segments are released
 //
-// What is new is added to the end of db (storage/bbolt/append.ts), which takes as long as there is
-// news, however large the file is. It is written anew, beside the old one, when most of it is of no
-// use any more, or when it cannot be added to. A compaction removes nothing from the file: there it
-// stays scheduled, and whoever opens the file carries it out.
+// `appendDatabase` adds new records to the end of db, which takes time in proportion to the new
+// data and not to the size of the file. The file is rewritten, next to the old one, when most of it
+// is obsolete or when it cannot be appended to. A compaction removes nothing from the file: it
+// stays scheduled there, and whichever program opens the file executes it.
 import assert from 'node:assert'
 import type { Clock } from '../../platform/clock.js'
 import type { Files } from '../../platform/files.js'
@@ -31,27 +31,30 @@ import type { RecoveredMember } from './recover.js'
 
 export interface StateFilesDeps {
   state: MemberState
-  /** Where db and .snap files are. */
+  /** The directory that holds db and the .snap files. */
   snapDir: string
   wal: Wal
   files: Files
   clock: Clock
   logger: Log
   stats: Pick<MemberStats, 'timed' | 'databaseSaves' | 'snapFileSaves'>
-  /** Position of the applied state now. */
+  /** Returns the position of the last applied entry. */
   position(): LogPosition
 }
 
-/** The applied index that each of them stands at. */
+/** The applied indexes of the database and of the newest .snap file. */
 export interface SavedIndexes {
   database: number
   snapshot: number
 }
 
 interface SaveOptions extends Pick<WriteOptions, 'pause' | 'syncBytes'> {
-  /** Writes a .snap file, too, and lets go of the log before it. */
+  /** If true, a .snap file is also written, and the WAL before it is released. */
   isSnapshot: boolean
-  /** Whether a large database may be written anew; otherwise it is an error if it has to be. */
+  /**
+   * Whether a large database may be rewritten. If this is false and a rewrite is necessary, the
+   * save throws `TooLongError`.
+   */
   mayRewrite: boolean
 }
 
@@ -59,26 +62,26 @@ interface SavedFile extends SavedRevisions {
   readonly sizeBytes: number
 }
 
-/** Writing would take longer than there is time. */
+/** A save would take longer than the available time. */
 export class TooLongError extends Error {
   override readonly name = 'TooLongError'
 }
 
-/** So much may be out of use in a file of any size. */
+/** The amount of obsolete data that is tolerated in a file of any size. */
 const toleratedWasteBytes = 1024 * 1024
 
-/** To write so much anew takes a moment. */
+/** A database up to this size can be rewritten almost instantly. */
 const smallDatabaseBytes = 4 * 1024 * 1024
 
-/** What an item takes in a leaf beside its key and value. */
+/** The bytes that an item takes in a leaf page in addition to its key and value. */
 const itemOverheadBytes = 16
 
 export class StateFiles {
   readonly #deps: StateFilesDeps
   index: SavedIndexes
-  /** Undefined when the file has to be asked. */
+  /** What the database file contains, or undefined if that must be read from the file. */
   #savedFile: SavedFile | undefined
-  /** Something was wrong with the file: it is not added to. */
+  /** True if the file appears to be damaged, in which case it is not appended to. */
   #isDamaged = false
 
   constructor(deps: StateFilesDeps, index: SavedIndexes) {
@@ -86,24 +89,24 @@ export class StateFiles {
     this.index = index
   }
 
-  /** A leader's snapshot has taken the place of all files. */
+  /** Records that a snapshot from the leader at `index` has replaced all files. */
   jumpTo(index: number): void {
     this.index = { database: index, snapshot: index }
     this.#savedFile = undefined
     this.#isDamaged = false
   }
 
-  /** Whether the database is known to have the records of a revision. */
+  /** Returns whether the database file is known to contain the records of `revision`. */
   hasRevision(revision: number): boolean {
     return this.#savedFile !== undefined && this.#savedFile.revision >= revision
   }
 
-  /** Whether all of the database can be written in a moment. */
+  /** Whether the whole database can be rewritten almost instantly. */
   get isSmall(): boolean {
     return this.#estimatedSizeBytes <= smallDatabaseBytes
   }
 
-  /** Whether the next save writes everything, if it may. */
+  /** Whether the next save rewrites the whole file, if it is allowed to. */
   get needsRewrite(): boolean {
     if (this.#savedFile === undefined) return this.#isDamaged
     return (
@@ -112,24 +115,30 @@ export class StateFiles {
     )
   }
 
-  /** What a compaction removed before the file had it cannot be put there any more. */
+  /**
+   * Whether the file can be appended to. That is impossible once a compaction has removed records
+   * from memory that the file does not have yet.
+   */
   get #canAppend(): boolean {
     const { finishedCompactRevision } = this.#deps.state.store
     return !this.#isDamaged && this.hasRevision(finishedCompactRevision)
   }
 
-  /** About as large as a database that is written anew. */
+  /** The approximate size of the database after a rewrite. */
   get #estimatedSizeBytes(): number {
     const { bytes, recordCount } = this.#deps.state.store
     return bytes + itemOverheadBytes * recordCount
   }
 
-  /** Brings the files up to the state as it is now. @throws when it cannot */
+  /**
+   * Saves the current state to the files.
+   * @throws if a write fails
+   */
   async save({ isSnapshot, ...options }: SaveOptions): Promise<void> {
     const { state, clock, logger } = this.#deps
     const startedMs = clock.now()
     if (!this.#isDamaged) this.#savedFile ??= await this.#readSavedFile()
-    // From here to the next await all is of one moment.
+    // Everything from here to the next `await` sees the same state.
     const position = this.#deps.position()
     const confState = state.membership.confState()
     const tree = snapTree(state.membership)
@@ -174,7 +183,7 @@ export class StateFiles {
       isAppend
         ? appendDatabase(file, buckets, { files, appendedBucket: 'key', ...pacing })
         : saveDatabase(file, buckets, { files, ...pacing })
-    // If this fails, the file may be as it was or as it should be.
+    // If the write fails, the file may have either its old or its new contents.
     this.#savedFile = undefined
     try {
       const { sizeBytes } = await stats.timed(stats.databaseSaves, write)
@@ -197,11 +206,14 @@ export class StateFiles {
   }
 }
 
-/** Nothing that room or time would mend. */
+/** Returns true for errors that neither free disk space nor a retry would fix. */
 const isDamageError = (error: unknown): boolean =>
   error instanceof CorruptionError || error instanceof assert.AssertionError
 
-/** What a database says of itself; undefined when there is none. */
+/**
+ * Reads the revisions and the size of a database file. Returns undefined if the file does not
+ * exist.
+ */
 async function readSavedFile(file: string, files: Files): Promise<SavedFile | undefined> {
   if (!(await files.exists(file))) return undefined
   await using database = await openDatabase(file, { files })
@@ -215,16 +227,16 @@ async function readSavedFile(file: string, files: Files): Promise<SavedFile | un
   return { revision, finishedCompactRevision, sizeBytes: database.sizeBytes }
 }
 
-/** -1: none. */
+/** Decodes a main revision, or returns -1 if there is none. */
 const decodeMainRevision = (key: Buffer | undefined): number =>
   key === undefined ? -1 : (decodeRevision(key)?.main ?? -1)
 
 const bytesPerMegabyte = 1024 * 1024
 
 /**
- * Gives disk space back before a member serves. Only then is a large database written anew on
- * request: later it would compete with the clients. The lines in the log are etcd's, for scripts
- * that look for them.
+ * Frees disk space before a member starts serving. This is the only time at which a large database
+ * is rewritten on request, because later the rewrite would compete with clients. The log lines
+ * match etcd's, for scripts that look for them.
  */
 export async function defragmentAtStart(
   thresholdMegabytes: number,

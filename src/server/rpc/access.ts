@@ -1,13 +1,13 @@
-// access.ts: who is calling, and which calls are for whom. Calls about keys are not here: they are
-// for whoever may read or write these keys (../permission.ts), which reads find out when they read
-// and writes when they come out of the log.
+// `Access` identifies the caller of an RPC and checks whether the method requires a user or the
+// root role. Key permissions are not checked here: reads check them when they execute, and writes
+// when they are applied from the log.
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import type { ServerCall } from '../../protocol/grpc/server/server.js'
 import type { AuthStore } from '../../storage/auth/store.js'
 import type { Identity } from '../../storage/auth/token.js'
 import type { IndexWait } from '../wait.js'
 
-/** What a method asks of its caller while authentication is on. */
+/** What a method requires of its caller while authentication is enabled. */
 type Requirement = 'user' | 'root'
 
 const requirements: Readonly<Record<string, Requirement>> = {
@@ -21,7 +21,7 @@ const requirements: Readonly<Record<string, Requirement>> = {
   '/etcdserverpb.Cluster/MemberUpdate': 'root',
   '/etcdserverpb.Cluster/MemberPromote': 'root',
   '/etcdserverpb.Maintenance/Status': 'user',
-  // Only to look; raising one and putting it down is for root, which the handler sees.
+  // Any user may list alarms. The handler requires root to activate or deactivate one.
   '/etcdserverpb.Maintenance/Alarm': 'user',
   '/etcdserverpb.Maintenance/Defragment': 'root',
   '/etcdserverpb.Maintenance/Snapshot': 'root',
@@ -34,7 +34,10 @@ const requirements: Readonly<Record<string, Requirement>> = {
 interface AccessDeps {
   auth: AuthStore
   applied: IndexWait
-  /** A client certificate was asked for and verified, so the name in it counts. */
+  /**
+   * True if client certificates are required and verified, so that their common name identifies a
+   * user.
+   */
   isCertificateChecked: boolean
 }
 
@@ -46,8 +49,8 @@ export class Access {
   }
 
   /**
-   * Undefined: nobody in particular, which is all that can be said while authentication is off.
-   * A token counts before a certificate.
+   * Returns the identity of the caller, or undefined if the caller is anonymous, as all are while
+   * authentication is disabled. A token takes precedence over a certificate.
    * @throws EtcdError invalidAuthToken
    */
   identify(call: ServerCall): Identity | undefined | Promise<Identity> {
@@ -56,20 +59,27 @@ export class Access {
     const { token = call.metadata.authorization } = call.metadata
     if (token !== undefined) return this.#identifyToken(token.replace(/^Bearer /, ''), call)
     const { commonName } = call.peer
-    // Such a call comes from a gateway, and the certificate is the gateway's own.
+    // A call with this header comes from a gateway, and the certificate belongs to the gateway
+    // rather than to the user.
     const isForwarded = call.metadata['grpcgateway-accept'] !== undefined
     if (!isCertificateChecked || commonName === undefined || isForwarded) return undefined
     return { user: commonName, revision: auth.revision }
   }
 
-  /** Undefined: the method is open to the caller. The promise rejects if it is not. */
+  /**
+   * Checks whether the caller may use a method. Returns undefined if no check is needed, and
+   * otherwise a promise that rejects if access is denied.
+   */
   check(path: string, call: ServerCall): Promise<void> | undefined {
     const requirement = requirements[path]
     if (requirement === undefined || !this.#deps.auth.isEnabled) return undefined
     return this.require(requirement, call)
   }
 
-  /** @throws EtcdError userEmpty, invalidAuthToken; for root also userNotFound, permissionDenied */
+  /**
+   * Checks that the caller meets `requirement`.
+   * @throws EtcdError userEmpty, invalidAuthToken; for root also userNotFound, permissionDenied
+   */
   async require(requirement: Requirement, call: ServerCall): Promise<void> {
     const identity = await this.identify(call)
     const { auth } = this.#deps
@@ -78,7 +88,10 @@ export class Access {
     else if (identity === undefined) throw new EtcdError('userEmpty')
   }
 
-  /** The login that made the token may not have come out of this member's log yet. */
+  /**
+   * Resolves a token to its user. It first waits, because this member may not have applied the
+   * login that created the token yet.
+   */
   async #identifyToken(token: string, call: ServerCall): Promise<Identity> {
     const { auth, applied } = this.#deps
     await applied.wait(auth.tokens.requiredIndex(token), call.signal)

@@ -1,5 +1,6 @@
-// auth.ts: the Auth service. Everything goes through the log, questions too, but for the status.
-// Passwords do not: the member that is asked checks them, or logs their hash.
+// This module implements the Auth service. Every request except AuthStatus goes through the Raft
+// log, including reads. Passwords never enter the log: the member that receives a request verifies
+// the password itself, or proposes only its hash.
 import { InternalAuthenticateRequest } from '../../protocol/etcd/gen/raft_internal.js'
 import * as rpc from '../../protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
@@ -51,7 +52,7 @@ export function authService(deps: ServiceDeps): MethodTable {
   return service('etcdserverpb.Auth', methods)
 }
 
-/** Those with names or passwords in them. */
+/** The requests that contain names or passwords, by method. */
 const textRequests: Readonly<Record<string, TextRequestCodec>> = {
   Authenticate: rpc.AuthenticateRequest,
   UserAdd: rpc.AuthUserAddRequest,
@@ -67,14 +68,17 @@ const textRequests: Readonly<Record<string, TextRequestCodec>> = {
   RoleRevokePermission: rpc.AuthRoleRevokePermissionRequest,
 }
 
-/** The answers that have nothing but a header. */
+/** The codec of a response that contains only a header. */
 interface HeaderResponseCodec {
   encode(message: { header: rpc.ResponseHeader }): { finish(): Uint8Array }
 }
 
 type EncodeNames = (header: rpc.ResponseHeader, names: string[]) => Uint8Array
 
-/** Handlers by the kind of outcome. `prepare` makes the logged message of the client's. */
+/**
+ * Returns a handler factory for each kind of outcome. `prepare` converts the client's message into
+ * the one that is proposed.
+ */
 function handlerFactories(deps: ServiceDeps) {
   const { headers } = deps
   return {
@@ -122,7 +126,10 @@ async function proposeAuthRequest<K extends Outcome['kind']>(
   return expectOutcome(await proposer.propose(field, message, { identity, caller: call }), kind)
 }
 
-/** Not through the log: etcd 3.4, which may take over the directory, dies at such an entry. */
+/**
+ * Implements AuthStatus without a log entry, because etcd 3.4, which may take over the data
+ * directory, crashes on such an entry.
+ */
 async function authStatus({ access, auth, headers, node, store }: ServiceDeps, call: ServerCall) {
   await access.identify(call)
   await node.linearizable()
@@ -134,8 +141,9 @@ async function authStatus({ access, auth, headers, node, store }: ServiceDeps, c
 }
 
 /**
- * The password is checked here, the token made when the login comes out of the log. If users or
- * roles changed between the two, what was checked may have been the old password: once more.
+ * Verifies the password on this member, and issues the token once the login is applied from the
+ * log. If users or roles changed in between, the verified password may be outdated, so the login is
+ * retried.
  */
 async function authenticate(
   deps: ServiceDeps,
@@ -159,7 +167,7 @@ async function authenticate(
   }
 }
 
-/** The auth revision at which it was right. */
+/** Verifies a password, and returns the auth revision at which it was valid. */
 async function checkPassword({ auth, log }: ServiceDeps, name: string, password: string) {
   if (!auth.isEnabled) throw new EtcdError('authNotEnabled')
   const { revision } = auth
@@ -182,7 +190,10 @@ async function hashUserAddRequest({ auth }: ServiceDeps, data: Buffer): Promise<
   return rpc.AuthUserAddRequest.encode({ ...request, password: '', hashedPassword }).finish()
 }
 
-/** An empty password stays one: no hash fits it, so nobody can log in with it. */
+/**
+ * Replaces the new password with its hash. An empty password is left as it is: no hash matches it,
+ * so it cannot be used to log in.
+ */
 async function hashChangePasswordRequest({ auth }: ServiceDeps, data: Buffer): Promise<Uint8Array> {
   const request = rpc.AuthUserChangePasswordRequest.decode(data)
   if (request.password === '') return data
@@ -203,7 +214,10 @@ async function hashPassword({ passwords }: ServiceDeps['auth'], password: string
   }
 }
 
-/** etcd has no code for these. */
+/**
+ * Converts a `TokenError` into an error with the status Unknown, because etcd has no status code
+ * for token errors.
+ */
 function mapTokenError<T>(action: () => T): T {
   try {
     return action()
@@ -213,16 +227,16 @@ function mapTokenError<T>(action: () => T): T {
   }
 }
 
-/** Decodes a request, whose strings stand at the top of the message. */
+/** The codec of a request whose string fields are all at the top level of the message. */
 interface TextRequestCodec {
   decode(data: Buffer): object
 }
 
 /**
- * Names and passwords are text. Bytes that are no UTF-8 would be read as text that only looks like
- * them, here, and be kept as they are by an older member of the same cluster; so such a request is
- * refused before it reaches the log, as newer servers refuse it. The handler, for requests whose
- * strings are text.
+ * Wraps a handler so that it rejects requests whose strings are not valid UTF-8. This server would
+ * decode invalid bytes in a name or password to replacement characters, while an older member of
+ * the same cluster would keep them unchanged. Such a request is therefore rejected before it
+ * reaches the log, as newer etcd servers do.
  */
 export function withUtf8Check(request: TextRequestCodec, handler: Handler): Handler {
   if (handler.kind !== 'unary') return handler
@@ -235,7 +249,10 @@ export function withUtf8Check(request: TextRequestCodec, handler: Handler): Hand
   }
 }
 
-/** U+FFFD in a string was sent as such, or it stands for bytes that were no text. */
+/**
+ * Rejects invalid UTF-8. A U+FFFD in a decoded string either was sent literally, in which case the
+ * string occurs in `data`, or replaces invalid bytes.
+ */
 function checkUtf8(data: Buffer, message: object): void {
   for (const value of Object.values(message)) {
     if (typeof value !== 'string' || !value.includes('\ufffd') || data.includes(value)) continue

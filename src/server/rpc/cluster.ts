@@ -1,4 +1,4 @@
-// cluster.ts: the Cluster service. Its headers carry no revision.
+// This module implements the Cluster service. Its response headers contain no revision.
 import * as rpc from '../../protocol/etcd/gen/rpc.js'
 import type { MemberRecord } from '../../storage/schema.js'
 import { type MethodTable, service, unary } from './handlers.js'
@@ -13,7 +13,8 @@ export function clusterService(deps: ServiceDeps): MethodTable {
   return service('etcdserverpb.Cluster', {
     MemberList: unary(async (data) => {
       const { linearizable } = rpc.MemberListRequest.decode(data)
-      // Old clients replace their endpoints by those of this list, even if it has none.
+      // Old clients replace their endpoints with the client URLs in this list even if there are
+      // none, so wait until there are some.
       const hasUrls = deps.membership.list().some(({ clientUrls }) => clientUrls.length > 0)
       if (linearizable || !hasUrls) await deps.whenReady()
       if (linearizable) await deps.node.linearizable()

@@ -1,5 +1,6 @@
-// election.ts: the Election service: who leads is who has held a place in the queue longest, and
-// what the leader proclaims is the value of its key. Keys are laid out as etcd's clients lay them.
+// This module implements the Election service. Each candidate creates a key under the election's
+// prefix, and the candidate with the oldest key is the leader. The value of that key is what the
+// leader proclaims. The key layout is the same as in etcd's client libraries.
 import * as election from '../../protocol/etcd/gen/election.js'
 import type { KeyValue } from '../../protocol/etcd/gen/kv.js'
 import type {
@@ -56,7 +57,7 @@ async function campaign(
       await setValue(client, leaderKey, value)
     await waitForTurn(client, hub, { name, revision, signal: call.signal })
   } catch (error) {
-    // A candidate that gives up must not win later.
+    // Delete the key, so that a candidate that has given up cannot win later.
     await deleteLeaderKey(client, leaderKey)
     throw error
   }
@@ -95,14 +96,14 @@ async function setValue(client: LocalClient, leaderKey: election.LeaderKey, valu
   return response
 }
 
-/** One who has lost its key already has nothing to give up. */
+/** Deletes the candidate's key. It does nothing if the key is already gone. */
 const deleteLeaderKey = (
   client: LocalClient,
   leaderKey: election.LeaderKey,
 ): Promise<TxnResponse> =>
   txnIfOwner(client, leaderKey, { request_delete_range: { key: leaderKey.key } })
 
-/** Does it if the key is still the one that the leader created. */
+/** Executes `op` only if the key is still the one that the candidate created. */
 function txnIfOwner(
   client: LocalClient,
   { key, rev }: election.LeaderKey,
@@ -112,7 +113,10 @@ function txnIfOwner(
   return client.txn({ compare, success: [op] })
 }
 
-/** Tells who leads, each value that the leader proclaims, and who comes next, until cancelled. */
+/**
+ * Streams the current leader, each value that it proclaims, and each subsequent leader, until the
+ * call is cancelled.
+ */
 async function observe(hub: WatchHub, methods: HandlerMap, stream: ServerStream): Promise<void> {
   const { signal } = stream
   for await (const data of stream) {

@@ -1,4 +1,5 @@
-// handlers.ts: how a service writes down its methods.
+// This module provides the functions with which an RPC service declares its methods and wraps its
+// streams.
 import { splitMessages } from '../../protocol/grpc/message-framing.js'
 import type {
   Handler,
@@ -14,12 +15,16 @@ export const unary = (handle: UnaryHandler): Handler => ({ kind: 'unary', handle
 
 export const streaming = (handle: StreamHandler): Handler => ({ kind: 'stream', handle })
 
-/** The same stream with another way to write or read. Its fields are looked up when asked for. */
+/**
+ * Returns a view of `stream` with some of its read or write methods replaced. `metadata` and
+ * `signal` are still read lazily.
+ */
 export function overrideStream(
   stream: ServerStream,
   overrides: Partial<Pick<ServerStream, 'write' | 'writeFramed' | typeof Symbol.asyncIterator>>,
 ): ServerStream {
-  // Who changes one way to write has to change the other as well, or does without.
+  // If `write` is overridden, the original `writeFramed` would bypass it, so it is dropped unless
+  // it is overridden too.
   const writeFramed = overrides.write === undefined ? stream.writeFramed?.bind(stream) : undefined
   return {
     ...(writeFramed && { writeFramed }),
@@ -37,18 +42,24 @@ export function overrideStream(
   }
 }
 
-/** writeFramed() of any stream: one that does without it gets copies of the messages. */
+/**
+ * Returns the `writeFramed` method of a stream. For a stream without one, it returns a fallback
+ * that writes copies of the messages.
+ */
 export const framedWriter = (stream: ServerStream): NonNullable<ServerStream['writeFramed']> =>
   stream.writeFramed?.bind(stream) ??
   (({ bytes, count }) => stream.write(...splitMessages({ bytes: Buffer.from(bytes), count })))
 
-/** `name`: the service with its package, as in etcdserverpb.KV. */
+/** Builds the method table of a service. `name` includes the package, as in `etcdserverpb.KV`. */
 export const service = (name: string, methods: Readonly<Record<string, Handler>>): MethodTable =>
   Object.entries(methods).map(([method, handler]) => [`/${name}/${method}`, handler])
 
 export type OutcomeOf<K extends Outcome['kind']> = Extract<Outcome, { kind: K }>
 
-/** The applier gives each kind of request its own kind of outcome. */
+/**
+ * Narrows an outcome to `kind`. The applier returns a fixed kind for each type of request, so a
+ * mismatch is a bug.
+ */
 export function expectOutcome<K extends Outcome['kind']>(outcome: Outcome, kind: K): OutcomeOf<K> {
   if (outcome.kind !== kind) throw new Error(`${outcome.kind} is no outcome of kind ${kind}`)
   return outcome as OutcomeOf<K>

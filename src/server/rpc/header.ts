@@ -1,8 +1,8 @@
-// header.ts: the ResponseHeader of every answer, as bytes and as a message. The two ids never
-// change, so their bytes are made once.
+// `ResponseHeaders` builds the ResponseHeader of every response, either as bytes or as a message.
+// The cluster ID and the member ID never change, so they are encoded once.
 //
-// The revision is the one at which the request was applied or read, and the caller must have kept
-// it: by the time of the answer the store may have gone on.
+// The caller must pass the revision at which the request was applied or read, because the store may
+// have advanced by the time the response is sent.
 
 import { numberFieldSize, writeNumberField } from '../../protocol/etcd/field-writer.js'
 import { ResponseHeader } from '../../protocol/etcd/gen/rpc.js'
@@ -12,10 +12,13 @@ export class ResponseHeaders {
   readonly #clusterId: string
   readonly #memberId: string
   readonly #term: () => number
-  /** What was encoded last: one write is often told to many watchers. */
+  /**
+   * The most recently encoded header. It is cached because one write is often sent to many
+   * watchers.
+   */
   #cached = { revision: -1, term: -1, bytes: Buffer.alloc(0) }
 
-  /** `term`: the raft term of this member now. */
+  /** `term` returns the current Raft term of this member. */
   constructor(ids: { clusterId: bigint; memberId: bigint }, term: () => number) {
     this.#clusterId = ids.clusterId.toString()
     this.#memberId = ids.memberId.toString()
@@ -28,7 +31,10 @@ export class ResponseHeaders {
     }).finish()
   }
 
-  /** Encoded header, to be copied and not changed; `revision` 0 leaves the revision out. */
+  /**
+   * Returns the encoded header, which the caller must not modify. A `revision` of 0 omits the
+   * revision.
+   */
   encoded(revision: number): Buffer {
     const term = this.#term()
     const cached = this.#cached
@@ -57,7 +63,7 @@ export class ResponseHeaders {
   }
 }
 
-/** Header of one operation inside a Txn answer: only the revision. */
+/** Encodes the header of one operation inside a Txn response, which contains only the revision. */
 export function encodeOperationHeader(revision: number): Buffer {
   const out = Buffer.allocUnsafe(numberFieldSize(revision))
   writeNumberField(out, 0, 0x18, revision)

@@ -1,5 +1,6 @@
-// health.ts: the standard health service. A server that answers at all is serving; only the empty
-// service name, which stands for all of it, is known, as in etcd.
+// This module implements the standard gRPC health service. A server that responds at all is
+// reported as serving. As in etcd, the only known service name is the empty one, which stands for
+// the whole server.
 import {
   HealthCheckRequest,
   HealthCheckResponse,
@@ -29,8 +30,8 @@ function check(request: Buffer): Uint8Array {
 }
 
 /**
- * The answer never changes, so the stream says it once and stays open. A service that is not known
- * could come one day; who watches it hears that it is not there, and waits.
+ * Sends the status once and keeps the stream open, because the status never changes. An unknown
+ * service could appear later, so its watcher receives SERVICE_UNKNOWN and keeps waiting.
  */
 async function watchHealth(stream: ServerStream): Promise<void> {
   for await (const request of stream) {

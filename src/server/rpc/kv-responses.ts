@@ -1,4 +1,4 @@
-// answer.ts: outcomes of key-value operations as encoded answers.
+// This module encodes the results of key-value operations as protobuf responses.
 import {
   type EncodedMessage,
   fieldSize,
@@ -14,6 +14,10 @@ import type { OpResult, TxnResult } from '../../storage/apply/txn.js'
 import type { StoredRecord } from '../../storage/mvcc/key-index.js'
 import { encodeOperationHeader } from './header.js'
 
+/**
+ * Encodes the RangeResponse for the result of a range, omitting the values if the request is
+ * `keys_only`.
+ */
 export function encodeRangeResult(
   header: Uint8Array | undefined,
   request: Pick<RangeRequest, 'keys_only'>,
@@ -26,7 +30,7 @@ export function encodeRangeResult(
   })
 }
 
-/** The answer of one operation; `header` stands in front of it. */
+/** Encodes the response to one operation, with `header` as its response header. */
 export function encodeOpResult(header: Uint8Array, result: OpResult): Buffer {
   switch (result.kind) {
     case 'range':
@@ -40,7 +44,7 @@ export function encodeOpResult(header: Uint8Array, result: OpResult): Buffer {
   }
 }
 
-/** TxnResponse{1 header, 2 succeeded, 3 responses}. */
+/** Encodes TxnResponse{1 header, 2 succeeded, 3 responses}. */
 export function encodeTxnResult(header: Uint8Array, { succeeded, responses }: TxnResult): Buffer {
   const encodedResponses = responses.map((result) => ({
     tag: opTags[result.kind],
@@ -51,29 +55,30 @@ export function encodeTxnResult(header: Uint8Array, { succeeded, responses }: Tx
   const out = Buffer.allocUnsafe(size)
   let offset = writeNumberField(out, writeField(out, 0, 0x0a, header), 0x10, succeeded ? 1 : 0)
   for (const { tag, bytes } of encodedResponses) {
-    out[offset] = 0x1a // a ResponseOp, whose only field is the answer
+    out[offset] = 0x1a // A ResponseOp, whose only field is the response to the operation.
     offset = writeField(out, writeVarint(out, offset + 1, fieldSize(bytes.length)), tag, bytes)
   }
   return out
 }
 
-/** Tags of ResponseOp's oneof: range 1, put 2, delete_range 3, txn 4. */
+/** The tags of ResponseOp's oneof: range 1, put 2, delete_range 3, txn 4. */
 const opTags = { range: 0x0a, put: 0x12, deleteRange: 0x1a, txn: 0x22 } as const
 
 function encodeNestedResult(result: OpResult): Buffer {
-  // A nested transaction has an empty header, every other operation one with a revision.
+  // A nested transaction has an empty header. Every other operation has a header with only a
+  // revision.
   const header = result.kind === 'txn' ? Buffer.alloc(0) : encodeOperationHeader(result.revision)
   return encodeOpResult(header, result)
 }
 
-/** About how large the answer will be: its pairs, which are what makes answers large. */
+/** Estimates the size of a range response from its key-values, which dominate large responses. */
 export function estimateRangeBytes({ items }: RangeResult): number {
   let sum = 0
   for (const { size } of items) sum += size
   return sum
 }
 
-/** The same of a transaction: its ranges, at any depth. */
+/** Estimates the size of a transaction response from its ranges, including nested ones. */
 export function estimateTxnBytes({ responses }: TxnResult): number {
   return responses.reduce((sum, result) => {
     if (result.kind === 'range') return sum + estimateRangeBytes(result.result)
@@ -81,20 +86,23 @@ export function estimateTxnBytes({ responses }: TxnResult): number {
   }, 0)
 }
 
-// Answers of the hot calls, put together by hand. The store keeps each pair as encoded
-// mvccpb.KeyValue; an answer is those bytes with a few tags between them, so a range of a thousand
-// keys costs one allocation and a thousand copies, and no message objects. Field numbers are those
-// of proto/rpc.proto; fields stand in ascending order, zeros are left out.
+// The responses of the most frequent calls are encoded by hand. The store keeps each key-value as
+// an encoded mvccpb.KeyValue, so a response is those bytes with a few tags between them. A range of
+// a thousand keys thus costs one allocation and a thousand copies, and creates no message objects.
+// The field numbers are those of etcd's rpc.proto. Fields are written in ascending order, and zero
+// values are omitted.
 
-/** A Range answer's content, ready to be encoded. */
+/** The contents of a RangeResponse, ready to be encoded. */
 interface RangeResponseFields {
-  /** Encoded KeyValue messages, in answer order. */
+  /** The encoded KeyValue messages, in response order. */
   kvs: readonly EncodedMessage[]
   more: boolean
   count: number
 }
 
-/** RangeResponse{1 header, 2 kvs, 3 more, 4 count}; a chunk of a stream may have no header. */
+/**
+ * Encodes RangeResponse{1 header, 2 kvs, 3 more, 4 count}. A chunk of a stream may have no header.
+ */
 function encodeRangeResponse(header: Uint8Array | undefined, fields: RangeResponseFields): Buffer {
   const { kvs, more, count } = fields
   let size = (header ? fieldSize(header.length) : 0) + (more ? 2 : 0) + numberFieldSize(count)
@@ -107,7 +115,7 @@ function encodeRangeResponse(header: Uint8Array | undefined, fields: RangeRespon
   return out
 }
 
-/** PutResponse{1 header, 2 prev_kv}. */
+/** Encodes PutResponse{1 header, 2 prev_kv}. */
 function encodePutResponse(header: Uint8Array, prev: EncodedMessage | undefined): Buffer {
   const size = fieldSize(header.length) + (prev ? fieldSize(prev.size) : 0)
   const out = Buffer.allocUnsafe(size)
@@ -116,7 +124,7 @@ function encodePutResponse(header: Uint8Array, prev: EncodedMessage | undefined)
   return out
 }
 
-/** DeleteRangeResponse{1 header, 2 deleted, 3 prev_kvs}. */
+/** Encodes DeleteRangeResponse{1 header, 2 deleted, 3 prev_kvs}. */
 function encodeDeleteRangeResponse(
   header: Uint8Array,
   deleted: number,
@@ -131,7 +139,9 @@ function encodeDeleteRangeResponse(
   return out
 }
 
-/** A pair without its value and, as 3.7 answers keys_only, without its lease. */
+/**
+ * Returns a key-value without its value and without its lease, as etcd 3.7 does for `keys_only`.
+ */
 function keyOnly(record: StoredRecord): EncodedMessage {
   const size = record.headSize
   return { size, copyTo: (target, offset) => record.copyTo(target, offset, size) }

@@ -1,5 +1,5 @@
-// kv.ts: the KV service: reads from the local store once it is known to be fresh, writes through
-// the log.
+// This module implements the KV service. Reads are served from the local store once it is known to
+// be up to date, and writes go through the Raft log.
 import { encodeBytesField } from '../../protocol/etcd/field-writer.js'
 import {
   CompactionRequest,
@@ -36,7 +36,7 @@ import {
 import { rangeChunks } from './range-stream.js'
 import type { ServiceDeps } from './service-deps.js'
 
-/** What this service uses of its member. */
+/** The dependencies of the KV service. */
 type KvDeps = Pick<
   ServiceDeps,
   | 'config'
@@ -85,7 +85,8 @@ function readRange(
   checkRead(deps, request, identity)
   const result = executeRange(deps.store, request)
   const header = deps.headers.encoded(deps.store.revision)
-  // What was found are references; the answer is a copy of all of it.
+  // The result holds only references, but the response copies all the data, so wait until there is
+  // capacity for it.
   const capacityWait = request.keys_only
     ? undefined
     : call.reserveResponse?.(estimateRangeBytes(result))
@@ -105,7 +106,7 @@ async function rangeStream(deps: KvDeps, stream: ServerStream): Promise<void> {
       const header = headerRevision === undefined ? undefined : deps.headers.encoded(headerRevision)
       await stream.write(encodeBytesField(1, encodeRangeResult(header, request, result)))
     }
-    // What was sent last may have been closed to the user meanwhile.
+    // The user may have lost access to the keys while they were being sent.
     if (identity !== undefined && identity.revision !== deps.auth.revision) {
       throw new EtcdError('authOldRevision')
     }
@@ -128,7 +129,10 @@ function deleteRange(deps: KvDeps, data: Buffer, call: ServerCall): Promise<Outc
   return propose(deps, requestField.deleteRange, data, options)
 }
 
-/** Most calls have nothing to wait for before the log, and then do not: waiting has its price. */
+/**
+ * Identifies the caller and proposes the request. It avoids `await`, which has a cost, because most
+ * calls have nothing to wait for before the proposal.
+ */
 function propose(
   { access, proposer }: KvDeps,
   field: RequestField,
@@ -190,8 +194,8 @@ async function compact(deps: KvDeps, data: Buffer, call: ServerCall): Promise<Ui
 }
 
 /**
- * What a request must satisfy before it may enter the log, whatever the state. Texts and order are
- * etcd's; a refused request has changed nothing.
+ * Validates a put before it may enter the log, independently of the state. The error texts and
+ * their order match etcd's, and a rejected request changes nothing.
  * @throws EtcdError emptyKey, valueProvided, leaseProvided
  */
 function checkPutRequest(request: PutRequest): void {
@@ -200,14 +204,18 @@ function checkPutRequest(request: PutRequest): void {
   if (request.ignore_lease && request.lease !== '0') throw new EtcdError('leaseProvided')
 }
 
-/** @throws EtcdError emptyKey */
+/**
+ * Validates a delete before it may enter the log.
+ * @throws EtcdError emptyKey
+ */
 function checkDeleteRequest(request: DeleteRangeRequest): void {
   if (request.key.length === 0) throw new EtcdError('emptyKey')
 }
 
 /**
- * @param opsMax operations a list may hold; what one level uses its nested ones cannot
- * @throws EtcdError tooManyOps, emptyKey, duplicateKey and those of the operations
+ * Validates a transaction. `opsMax` limits the length of each list, and a nested transaction may
+ * use only what the enclosing levels leave over.
+ * @throws EtcdError tooManyOps, emptyKey, duplicateKey, and the errors of the operations
  */
 function checkTxnRequest(request: TxnRequest, opsMax: number): void {
   checkOperations(request, opsMax)
@@ -215,7 +223,10 @@ function checkTxnRequest(request: TxnRequest, opsMax: number): void {
   if (mayRepeatKeys(request.failure)) checkDuplicateKeys(request.failure)
 }
 
-/** One operation that is no transaction has no other to be at odds with. */
+/**
+ * Returns whether `ops` could modify a key twice. A single write that is not a transaction has
+ * nothing to conflict with.
+ */
 const mayRepeatKeys = (ops: readonly RequestOp[]): boolean => {
   const writes = ops.filter((op) => op.request_range === undefined)
   return writes.length > 1 || writes[0]?.request_txn !== undefined
@@ -238,22 +249,25 @@ function checkOperation(op: RequestOp, opsMax: number): void {
   else throw new EtcdError('keyNotFound')
 }
 
-/** Keys that a list of operations puts, and intervals that it deletes. */
+/** The keys that a list of operations puts, and the intervals that it deletes. */
 interface ModifiedKeys {
   puts: Set<string>
   deletes: Interval[]
 }
 
-/** Bytes as latin1 text, so that comparison is by unsigned byte. `end` undefined: one key. */
+/**
+ * A key range as latin1 strings, so that comparison is by unsigned byte. If `end` is undefined, the
+ * range is a single key.
+ */
 interface Interval {
   begin: string
   end: string | undefined
 }
 
 /**
- * No key may be put twice, or put and deleted, in one run of a transaction. The two branches of
- * a nested transaction exclude each other, so they may touch the same keys. An open-ended delete
- * (`\0`) covers nothing here, as in etcd.
+ * Checks that one execution of a transaction does not put a key twice, or both put and delete it,
+ * and returns the modified keys. The two branches of a nested transaction are mutually exclusive,
+ * so they may modify the same keys. As in etcd, an open-ended delete (`\0`) covers no key here.
  * @throws EtcdError duplicateKey
  */
 function checkDuplicateKeys(ops: readonly RequestOp[]): ModifiedKeys {

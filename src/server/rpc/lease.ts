@@ -1,5 +1,5 @@
-// lease.ts: the Lease service. Grants and revocations go through the log; a renewal is a matter
-// of the leader's clock alone.
+// This module implements the Lease service. Grants and revocations go through the Raft log, whereas
+// a renewal only resets the expiry time on the leader.
 import * as rpc from '../../protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import type { ServerCall, ServerStream } from '../../protocol/grpc/server/server.js'
@@ -9,7 +9,7 @@ import { leaseGrantCost } from '../request-cost.js'
 import { expectOutcome, type MethodTable, service, streaming, unary } from './handlers.js'
 import type { ServiceDeps } from './service-deps.js'
 
-/** What this service uses of its member. */
+/** The dependencies of the Lease service. */
 type LeaseDeps = Pick<
   ServiceDeps,
   | 'store'
@@ -63,8 +63,9 @@ async function revoke({ proposer, headers, access }: LeaseDeps, data: Buffer, ca
 }
 
 /**
- * One answer for each request, in order; TTL 0 says that the lease is gone, which is no error. The
- * header is taken before the renewal, so that its revision is not newer than what the client knows.
+ * Sends one response for each request, in order. A TTL of 0 means that the lease is gone, which is
+ * not an error. The header is built before the renewal, so that its revision is no newer than the
+ * state that the response reflects.
  */
 async function keepAlive(deps: LeaseDeps, stream: ServerStream): Promise<void> {
   const { headers, store } = deps
@@ -84,13 +85,14 @@ async function timeToLive(deps: LeaseDeps, data: Buffer, call: ServerCall): Prom
   const atStart = { revision: store.revision, authRevision: auth.revision }
   if (keys) await checkLeaseKeyAccess(deps, [BigInt(ID)], 'read', call)
   const lease = await deps.leases.timeToLive(BigInt(ID), keys, call.signal)
-  // A lease that is gone stays gone, so any revision since then names the answer.
+  // A lease that is gone stays gone, so any revision after its removal is valid for the response.
   if (lease === undefined) await deps.node.linearizable()
-  // The leader may have answered after the keys were closed to the user.
+  // The user may have lost access to the keys before the leader responded.
   if (keys && auth.isEnabled && auth.revision !== atStart.authRevision) {
     throw new EtcdError('authOldRevision')
   }
-  // Never newer than the keys: a client may watch from the next revision on.
+  // The revision must not be newer than the list of keys, because a client may watch from the next
+  // revision.
   const revision = lease === undefined ? store.revision : lease.revision || atStart.revision
   return rpc.LeaseTimeToLiveResponse.encode({
     header: headers.message(revision),
@@ -110,7 +112,11 @@ async function listLeases(deps: LeaseDeps, call: ServerCall): Promise<Uint8Array
   }).finish()
 }
 
-/** Those that only ask for the time of a lease need nothing but a name. @throws EtcdError */
+/**
+ * Checks that the caller has `access` to all keys that are attached to the leases. A request for
+ * only the TTL skips this check and needs just an authenticated user.
+ * @throws EtcdError
+ */
 async function checkLeaseKeyAccess(
   deps: LeaseDeps,
   ids: readonly bigint[],

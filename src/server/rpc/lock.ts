@@ -1,5 +1,6 @@
-// lock.ts: the Lock service: a lock that lives in the server, for clients that have no recipe of
-// their own. The layout of the keys is that of etcd's clients, so that both exclude each other.
+// This module implements the Lock service, a server-side lock for clients that have no lock
+// implementation of their own. The key layout is the same as in etcd's client libraries, so both
+// kinds of lock exclude each other.
 import type { KeyValue } from '../../protocol/etcd/gen/kv.js'
 import {
   LockRequest,
@@ -40,7 +41,7 @@ async function lock(hub: ServiceDeps['hub'], methods: HandlerMap, { data, call }
   try {
     await waitForTurn(client, hub, { name, revision, signal: call.signal })
   } catch (error) {
-    // Nobody waits for the lock any more, so nobody must wait behind it.
+    // The caller no longer waits for the lock, so delete its key to avoid blocking later waiters.
     await client.deleteRange({ key })
     throw error
   }
@@ -55,24 +56,28 @@ async function unlock(methods: HandlerMap, { data, call }: UnaryRequest): Promis
   return UnlockResponse.encode({ header }).finish()
 }
 
-// The recipe that locks and elections share: a queue of keys under one prefix, in the
-// order of their creation. Who stands first has the lock, or leads; everybody else waits until all
-// keys in front of theirs are gone. Each key hangs on the lease of its owner and goes with it.
+// Locks and elections share the following algorithm. The keys under one prefix form a queue,
+// ordered by creation revision. The owner of the first key holds the lock or is the leader, and
+// every other client waits until all keys before its own are gone. Each key is attached to its
+// owner's lease and is deleted with it.
 //
 //     L/1a2b  created at 7   the owner
 //     L/77    created at 9   waits for L/1a2b
-//     L/3c    created at 12  waits for L/77, then looks again for what is older than 12
+//     L/3c    created at 12  waits for L/77, then checks again for keys older than 12
 
-/** As etcd's own sessions: long enough for a client to take over its keep-alive. */
+/** The TTL of etcd's own sessions. It is long enough for the client to take over the keep-alive. */
 const sessionTtlSeconds = '60'
 
-/** The lease that was given, or a new one, which nobody keeps alive but the client. */
+/**
+ * Returns `lease` if the client provided one. Otherwise it grants a new lease, which the client
+ * must keep alive.
+ */
 export async function sessionLease(client: LocalClient, lease: string): Promise<string> {
   if (lease !== '0') return lease
   return (await client.leaseGrant({ TTL: sessionTtlSeconds })).ID
 }
 
-/** Everything under `name/`. */
+/** Returns the key range that covers everything under `name/`. */
 export function queueRange(name: Buffer): { key: Buffer; range_end: Buffer } {
   return {
     key: Buffer.concat([name, Buffer.from('/')]),
@@ -80,7 +85,9 @@ export function queueRange(name: Buffer): { key: Buffer; range_end: Buffer } {
   }
 }
 
-/** `name/` and the lease in hexadecimal, as Go prints a signed number. */
+/**
+ * Returns `name/` followed by the lease ID in hexadecimal, formatted as Go prints a signed number.
+ */
 function queueKey(name: Buffer, lease: string): Buffer {
   const id = BigInt(lease)
   const hex = id < 0n ? `-${(-id).toString(16)}` : id.toString(16)
@@ -89,16 +96,19 @@ function queueKey(name: Buffer, lease: string): Buffer {
 
 interface QueueEntry {
   key: Buffer
-  /** At which the key was created, now or by an earlier call with the same lease. */
+  /**
+   * The revision at which the key was created, either now or by an earlier call with the same
+   * lease.
+   */
   revision: string
   header: rpc.ResponseHeader | undefined
-  /** The key as it was found; undefined: it is new. */
+  /** The key-value if the key already existed, or undefined if it was just created. */
   existingKv: KeyValue | undefined
-  /** The first in the queue. */
+  /** The first key-value in the queue. */
   owner: KeyValue | undefined
 }
 
-/** Takes a place in the queue, or finds the one that the lease already has. */
+/** Adds a key for `lease` to the queue, or finds the key that the lease already has there. */
 export async function enqueue(
   client: LocalClient,
   { name, lease, value }: { name: Buffer; lease: string; value: Buffer },
@@ -115,13 +125,17 @@ export async function enqueue(
   return { key, revision, header, existingKv, owner: responses[1]?.response_range?.kvs[0] }
 }
 
+/** The range options that select only the key with the lowest creation revision. */
 export const oldestFirst = {
   sort_order: rpc.RangeRequest_SortOrder.ASCEND,
   sort_target: rpc.RangeRequest_SortTarget.CREATE,
   limit: '1',
 } as const
 
-/** Waits until no key of the queue is older than `revision`. @throws when the signal aborts */
+/**
+ * Waits until the queue has no key older than `revision`.
+ * @throws if `signal` is aborted
+ */
 export async function waitForTurn(
   client: LocalClient,
   hub: WatchHub,
@@ -145,7 +159,10 @@ export async function waitForTurn(
   }
 }
 
-/** What happens to a key, or in a range, from a revision on. @throws when the signal aborts */
+/**
+ * Yields the events of a key or a range, starting at the revision `from`.
+ * @throws if `signal` is aborted
+ */
 export async function* watchEvents(
   hub: WatchHub,
   range: { key: Buffer; end?: Buffer; from: number; signal: AbortSignal },
@@ -169,15 +186,16 @@ export async function* watchEvents(
 }
 
 /**
- * How one service of a member uses another, for a client: through the same handlers that the client
- * itself would reach, with the client's own token, so that it may do neither more nor less than it
- * could do alone.
+ * An in-process client with which one service calls another on behalf of a remote client. It uses
+ * the same handlers and the same token as the remote client, so it has exactly that client's
+ * permissions.
  */
 export type LocalClient = ReturnType<typeof localClientFor>
 
+/** The RPC handlers, by full method path. */
 export type HandlerMap = ReadonlyMap<string, Handler>
 
-/** Speaks for the client of `call`. */
+/** Returns a `LocalClient` that acts on behalf of the client of `call`. */
 export function localClientFor(methods: HandlerMap, call: ServerCall) {
   const method =
     <Request, Response>(
@@ -201,10 +219,13 @@ export function localClientFor(methods: HandlerMap, call: ServerCall) {
   }
 }
 
-/** A call's fields are looked up when asked for, so they cannot be spread. */
+/** Copies the fields of a call explicitly, because they are getters, which a spread would miss. */
 const copyCallFields = ({ metadata, signal, peer }: ServerCall) => ({ metadata, signal, peer })
 
-/** These services are clients of the others, and pass on what they hear as a text of no code. */
+/**
+ * Converts any error into one with the status Unknown and the same text. The Lock and Election
+ * services are clients of the other services, and pass on only the text of their errors.
+ */
 export async function withUnknownStatus<T>(result: Promise<T>): Promise<T> {
   try {
     return await result

@@ -1,5 +1,5 @@
-// maintenance.ts: the Maintenance service: what a member says of itself, its alarms, its hashes,
-// and its database as a stream.
+// This module implements the Maintenance service: the status of a member, alarms, defragmentation,
+// hashes, snapshots, leadership transfer and downgrades.
 import { DowngradeInfoSetRequest } from '../../protocol/etcd/gen/membership.js'
 import * as rpc from '../../protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
@@ -58,7 +58,7 @@ function status(deps: ServiceDeps): Uint8Array {
   }).finish()
 }
 
-/** Even a GET goes through the log, so that it answers what all members know. */
+/** Even a GET goes through the log, so that it returns the alarms that all members agree on. */
 async function alarm(deps: ServiceDeps, data: Buffer, call: ServerCall): Promise<Uint8Array> {
   const { proposer, headers, access } = deps
   const { action } = rpc.AlarmRequest.decode(data)
@@ -75,13 +75,19 @@ async function alarm(deps: ServiceDeps, data: Buffer, call: ServerCall): Promise
   }).finish()
 }
 
-/** The state in memory has no holes; what a defragmentation changes is the size counted. */
+/**
+ * The in-memory state has no free pages, so a defragmentation changes only the size that is
+ * reported and checked against the quota.
+ */
 function defragment({ size }: ServiceDeps): Uint8Array {
   size.defragment()
   return rpc.DefragmentResponse.encode({ header: undefined }).finish()
 }
 
-/** Items whose bytes differ from member to member, or from version to version. */
+/**
+ * The meta keys that are excluded from the hash, because their values differ between members or
+ * versions.
+ */
 const unhashedMetaKeys = [metaKey.consistentIndex, metaKey.term, metaKey.storageVersion]
 
 function hash({ headers, store, capture }: ServiceDeps): Uint8Array {
@@ -103,7 +109,7 @@ async function hashKv(deps: ServiceDeps, request: rpc.HashKVRequest): Promise<Ui
     header: headers.message(result.revision),
     hash: result.hash,
     compact_revision: String(result.compactRevision),
-    // A negative one, of which there is the hash of nothing, is given back as it came.
+    // A negative revision yields the hash of no data, and is returned unchanged.
     hash_revision: Number(request.revision) < 0 ? request.revision : String(result.hashRevision),
   }).finish()
 }
@@ -114,16 +120,16 @@ async function moveLeader({ transferLeadership }: ServiceDeps, data: Buffer): Pr
 }
 
 /**
- * A cluster that is to go back by one minor version. It is enabled and cancelled through the log;
- * from then on the members agree on the older version (membership/cluster-version.ts), and etcd of
- * that version may go on with their directories. Files need no preparation: they are the same for
- * all versions.
+ * Validates, enables or cancels a downgrade of the cluster by one minor version. Enabling and
+ * cancelling go through the log. Once it is enabled, `VersionMonitor` lowers the cluster version,
+ * and etcd of that version can take over the data directories. The files need no migration, because
+ * they are the same for all versions.
  */
 async function downgrade(deps: ServiceDeps, data: Buffer, caller: ServerCall) {
   const { action, version } = rpc.DowngradeRequest.decode(data)
-  /** Of the entry in the log, if there is one. */
+  /** The revision at which the log entry was applied, if one was proposed. */
   let revision: number | undefined
-  // The version as it is before the members agree on another one.
+  // The cluster version before the members agree on a new one.
   let currentVersion: string
   if (action === rpc.DowngradeRequest_DowngradeAction.VALIDATE) {
     await checkDowngradeTarget(deps, parseTargetVersion(version))
@@ -137,7 +143,7 @@ async function downgrade(deps: ServiceDeps, data: Buffer, caller: ServerCall) {
   } else if (action === rpc.DowngradeRequest_DowngradeAction.CANCEL) {
     await deps.node.linearizable()
     currentVersion = currentClusterVersion(deps)
-    // As etcd from 3.6 on: there may be none.
+    // As in etcd since 3.6, cancelling succeeds even if no downgrade is enabled.
     if (isDowngradeEnabled(deps))
       revision = await proposeDowngradeInfo(deps, { enabled: false, ver: '' }, caller)
   } else {
@@ -147,7 +153,7 @@ async function downgrade(deps: ServiceDeps, data: Buffer, caller: ServerCall) {
   return rpc.DowngradeResponse.encode({ header, version: majorMinor(currentVersion) }).finish()
 }
 
-/** The revision at which it was applied. */
+/** Proposes a change of the downgrade state, and returns the revision at which it was applied. */
 async function proposeDowngradeInfo(
   { proposer }: ServiceDeps,
   request: DowngradeInfoSetRequest,
@@ -164,17 +170,25 @@ const currentClusterVersion = ({ membership }: ServiceDeps): string =>
 const isDowngradeEnabled = ({ membership }: ServiceDeps): boolean =>
   membership.downgrade?.enabled ?? false
 
-/** 3.6, 3.6.1, 3.6.1-rc.0: the patch and what is behind it do not matter. */
+/**
+ * Matches versions such as 3.6, 3.6.1 and 3.6.1-rc.0. The patch number and any suffix are ignored.
+ */
 const versionPattern = /^(\d+)\.(\d+)(\.\d+(-[0-9A-Za-z.-]+)?(\+[0-9A-Za-z.-]+)?)?$/
 
-/** Major, minor and a zero. @throws EtcdError wrongDowngradeVersionFormat */
+/**
+ * Normalizes a version to `MAJOR.MINOR.0`.
+ * @throws EtcdError wrongDowngradeVersionFormat
+ */
 function parseTargetVersion(version: string): string {
   const [, major, minorNumber] = versionPattern.exec(version) ?? []
   if (major === undefined) throw new EtcdError('wrongDowngradeVersionFormat')
   return `${Number(major)}.${Number(minorNumber)}.0`
 }
 
-/** @throws EtcdError invalidDowngradeTargetVersion, downgradeInProcess */
+/**
+ * Checks that the cluster can be downgraded to `target`.
+ * @throws EtcdError invalidDowngradeTargetVersion, downgradeInProcess
+ */
 async function checkDowngradeTarget(deps: ServiceDeps, target: string): Promise<void> {
   await deps.node.linearizable()
   if (target !== previousMinorVersion(currentClusterVersion(deps)))
@@ -182,7 +196,10 @@ async function checkDowngradeTarget(deps: ServiceDeps, target: string): Promise<
   if (isDowngradeEnabled(deps)) throw new EtcdError('downgradeInProcess')
 }
 
-/** From here on members know the entry that enables a downgrade; older ones would end at it. */
+/**
+ * The first version that understands the log entry that enables a downgrade. Older members would
+ * crash on it.
+ */
 const firstVersionWithDowngrade = '3.5.0'
 
 function checkDowngradeSupported(deps: ServiceDeps): void {
@@ -191,5 +208,5 @@ function checkDowngradeSupported(deps: ServiceDeps): void {
   throw new RpcError(Status.unimplemented, problem)
 }
 
-/** 3.7.1 → 3.7 */
+/** Returns the major and minor number of a version, such as 3.7 for 3.7.1. */
 const majorMinor = (version: string): string => version.split('.').slice(0, 2).join('.')

@@ -1,8 +1,10 @@
-// range-stream.ts: one range in pieces, so that neither end holds a large answer at once. All
-// pieces read at the revision of the first; merged field by field they are the unary answer.
+// This module splits one range into chunks for RangeStream, so that neither side holds a large
+// response in memory at once. All chunks are read at the revision of the first. Merged field by
+// field, they equal the unary response.
 //
-// Writes go on while the pieces travel. The header names the revision of the first piece, not the
-// newest: a client that lists and then watches from the next revision would miss what lies between.
+// Writes continue while the chunks are being sent. The header contains the revision of the first
+// chunk rather than the latest one. Otherwise a client that lists and then watches from the next
+// revision would miss the changes in between.
 import {
   RangeRequest_SortOrder as Order,
   type RangeRequest,
@@ -20,16 +22,16 @@ import type { StoredRecord } from '../../storage/mvcc/key-index.js'
 const firstChunkKeys = 10
 
 interface Chunk {
-  /** `more` and `count` are filled in the last chunk only. */
+  /** `more` and `count` are set only in the last chunk. */
   result: RangeResult
-  /** Revision of the store when the first chunk was read; undefined before the last chunk. */
+  /** The revision of the store when the first chunk was read. It is set only in the last chunk. */
   headerRevision: number | undefined
 }
 
 /**
- * The chunk size doubles while a chunk stays below half of `requestBytesMax`, and halves when one
- * is more than twice as large.
- * @throws RpcError unimplemented for what cannot be streamed in key order
+ * Yields the chunks of a range. The number of keys per chunk doubles while a chunk is smaller than
+ * half of `requestBytesMax`, and halves when one is more than twice that limit.
+ * @throws RpcError unimplemented for a custom sort order or a revision filter
  */
 export function* rangeChunks(
   store: RangeReader & { revision: number },
@@ -61,8 +63,8 @@ export function* rangeChunks(
 }
 
 /**
- * In the order of keys each piece is read when its turn has come. Any other order is known only
- * once everything is there.
+ * Returns a function that reads the next items of the range. In key order, each chunk is read only
+ * when it is needed. Any other order requires reading the whole range first.
  */
 function newItemReader(
   store: RangeReader,
@@ -80,7 +82,7 @@ function newItemReader(
   const end = normalizeRangeEnd(request.range_end)
   const revision = Number(request.revision)
   return (countMax) => {
-    // To count what is left for each piece would take the square of the time.
+    // Counting the remaining keys for every chunk would take quadratic time.
     const limit = Math.max(countMax, 1)
     const { items } = store.range(key, end, { revision, limit, isUncounted: true })
     const last = items.at(-1)
@@ -89,7 +91,10 @@ function newItemReader(
   }
 }
 
-/** As etcd, which takes a target without an order, and refuses most orders. */
+/**
+ * Rejects the requests that etcd does not stream. Like etcd, it accepts a sort target without an
+ * order and rejects most explicit orders.
+ */
 function checkStreamable({ sort_target: target, sort_order: order, ...request }: RangeRequest) {
   const isDefaultOrder = order === Order.NONE || (order === Order.ASCEND && target === Target.KEY)
   if (!isDefaultOrder) {

@@ -1,4 +1,4 @@
-// parts.ts: what the services of one member share.
+// `ServiceDeps` holds the components of a member that its RPC services share.
 
 import type { Clock } from '../../platform/clock.js'
 import type { Log } from '../../platform/log.js'
@@ -26,7 +26,7 @@ export interface ServiceDeps {
   config: ServerConfig
   memberId: bigint
   store: Store
-  /** Who watches the keys. */
+  /** The registry of all watchers. */
   hub: WatchHub
   lessor: Lessor
   auth: AuthStore
@@ -39,23 +39,28 @@ export interface ServiceDeps {
   ids: RequestIds
   headers: ResponseHeaders
   leases: LeaderLeases
-  /** How other members are asked: with which certificate. */
+  /** The options for HTTP requests to peers, such as the TLS certificate. */
   peerRequestOptions: Partial<PeerRequestOptions>
-  /** Gives leadership to another voter. @throws EtcdError notLeader, badLeaderTransferee */
+  /**
+   * Transfers leadership to another voter.
+   * @throws EtcdError notLeader, badLeaderTransferee
+   */
   transferLeadership(to: bigint): Promise<void>
   leaderless: NoLeaderMonitor
   isLearner(): boolean
-  /** Requests wait for it; undefined once there is nothing to wait for. */
+  /**
+   * Returns a promise that resolves when the member is ready, or undefined if it is ready already.
+   */
   whenReady(): Promise<void> | undefined
   size: DatabaseSize
   memory: MemoryBudget
-  /** What is counted and timed beside the work. */
+  /** The counters and timings for metrics. */
   stats: MemberStats
   slow: SlowRequests
   clock: Clock
   log: Log
-  /** Asked before a request of that cost goes into the log. */
+  /** Checks the quota before a request enters the log. */
   quotaCheck: QuotaCheck
-  /** The database as it is now, for a snapshot. */
+  /** Captures the current contents of the database, for a snapshot or a hash. */
   capture(): readonly Bucket[]
 }

@@ -1,4 +1,5 @@
-// services.ts: the table of all methods that one member answers.
+// This module builds the table of all RPC methods that a member serves, and wraps their handlers
+// with the checks that they share.
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import type {
   Handler,
@@ -19,6 +20,7 @@ import type { ServiceDeps } from './service-deps.js'
 import { watchService } from './watch.js'
 import { withWireValidation } from './well-formed.js'
 
+/** Returns the handlers of all services, by full method path. */
 export function newServiceHandlers(deps: ServiceDeps): ReadonlyMap<string, Handler> {
   const methods = [
     ...kvService(deps),
@@ -42,28 +44,33 @@ export function newServiceHandlers(deps: ServiceDeps): ReadonlyMap<string, Handl
   )
 }
 
-/** What this service uses of its member. */
+/** The dependencies of `withGuards`. */
 type GuardDeps = Pick<ServiceDeps, 'access' | 'node' | 'leaderless' | 'isLearner' | 'whenReady'>
 
-/** Range is answered if it is serializable, which its handler sees. */
+/**
+ * The methods that a learner serves. The Range handler additionally requires the request to be
+ * serializable.
+ */
 const learnerMethods: ReadonlySet<string> = new Set([
   '/etcdserverpb.KV/Range',
   '/etcdserverpb.Maintenance/Status',
   '/etcdserverpb.Maintenance/Snapshot',
 ])
 
-/** A member that is not ready answers these: they say what it waits for. */
+/**
+ * The methods that a member serves before it is ready, because they show what it is waiting for.
+ */
 const methodsBeforeReady: ReadonlySet<string> = new Set([
   '/etcdserverpb.Cluster/MemberList',
   '/etcdserverpb.Maintenance/Status',
 ])
 
 /**
- * What every call meets before its handler does. Most calls that come before the member is ready
- * wait for it. A learner answers hardly anything: what it has may be old. A client that asked for a
- * leader is told at once when there is none, and its streams end when there has been none for a
- * while, so that it can look for another member. While authentication is on, some methods are for
- * users only, or for administrators.
+ * Wraps a handler with the checks that precede every call. Most calls that arrive before the member
+ * is ready wait for it. A learner rejects nearly all methods, because its data may be stale. A
+ * client that requires a leader gets an error immediately if there is none, and its streams end
+ * after a while without a leader, so that it can try another member. While authentication is
+ * enabled, some methods require a user or the root role.
  */
 export function withGuards(deps: GuardDeps, path: string, handler: Handler): Handler {
   const { access } = deps
@@ -81,7 +88,8 @@ export function withGuards(deps: GuardDeps, path: string, handler: Handler): Han
       await raceLeaderLoss(deps, stream, handler.handle(stream))
     })
   }
-  // Most calls have nothing to wait for, and then do not: a promise is a part of a call's price.
+  // Most calls have nothing to wait for, so avoid creating a promise, which adds to the cost of a
+  // call.
   const handle: UnaryHandler = (request, call) => {
     check(call)
     const accessCheck = access.check(path, call)
@@ -98,7 +106,7 @@ export function withGuards(deps: GuardDeps, path: string, handler: Handler): Han
 
 const needsLeader = ({ metadata }: ServerCall): boolean => metadata.hasleader === 'true'
 
-/** Ends with the handler, or with the leader if the client asked for one. */
+/** Settles with the handler, or rejects when the leader is lost if the client requires one. */
 function raceLeaderLoss(
   { leaderless }: GuardDeps,
   stream: ServerStream,

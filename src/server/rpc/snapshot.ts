@@ -1,6 +1,6 @@
-// snapshot.ts: the Snapshot call: the database in blobs, each with the bytes still to come; then
-// the SHA-256 of them all. Answers are put together by hand, all in the same memory: the generated
-// code would copy each byte twice, into memory that is garbage at once.
+// This module implements the Snapshot call. It streams the database in blobs, each with the number
+// of remaining bytes, followed by the SHA-256 of all blobs. Responses are encoded by hand into one
+// reused buffer, because the generated code would copy each byte twice into short-lived buffers.
 import { createHash } from 'node:crypto'
 import {
   fieldSize,
@@ -18,13 +18,16 @@ import { planDatabase } from '../../storage/bbolt/writer.js'
 import { framedWriter } from './handlers.js'
 import type { ServiceDeps } from './service-deps.js'
 
-/** As etcd: pieces small enough that a slow client holds little memory. */
+/** The size of a blob, as in etcd. It is small so that a slow client ties up little memory. */
 const blobBytes = 32 * 1024
 
-/** Of a SnapshotResponse. */
+/** The protobuf tags of the fields of SnapshotResponse. */
 const tag = { remainingBytes: 0x10, blob: 0x1a, version: 0x22 } as const
 
-/** The view is taken at the first step, so writes go on meanwhile. */
+/**
+ * Streams a snapshot of the database. The state is captured at the start, so writes can continue
+ * during the transfer.
+ */
 export async function sendSnapshot(
   { capture, membership }: ServiceDeps,
   stream: ServerStream,
@@ -45,7 +48,10 @@ export async function sendSnapshot(
   await write(encodeResponse(digest.digest(), 0))
 }
 
-/** An answer is valid until the next one is made. */
+/**
+ * Returns a function that encodes one response. Its result is valid only until the next call,
+ * because the buffer is reused.
+ */
 function newResponseEncoder(
   version: Buffer,
 ): (blob: Buffer, remainingBytes: number) => FramedMessages {

@@ -1,9 +1,9 @@
-// watch-answers.ts: the answers of a Watch call as bytes, one behind the other, with the heads that
-// gRPC puts before its messages. A write may be told to a thousand watchers, so an answer makes no
-// objects: what all of them share (the pairs, the header) is copied from where it was encoded
-// once, and what only one has (its id) is put between.
+// `WatchResponseEncoder` encodes the responses of a Watch call into one buffer, each preceded by
+// its gRPC message prefix. One write may be sent to a thousand watchers, so encoding a response
+// with events creates no message objects. The shared parts (key-values and header) are encoded once
+// and copied, and the ID of the watcher is inserted between them:
 //
-//     | head | 0a header | 10 watch_id | 38 fragment | 5a event | 5a event | ...
+//     | prefix | 0a header | 10 watch_id | 38 fragment | 5a event | 5a event | ...
 
 import { fieldSize, writeField, writeMessageField } from '../../protocol/etcd/field-writer.js'
 import { WatchResponse } from '../../protocol/etcd/gen/rpc.js'
@@ -12,7 +12,7 @@ import { messagePrefixBytes, writeMessagePrefix } from '../../protocol/grpc/mess
 import type { WatchBatch, WatchEvent } from '../../storage/mvcc/watch-event.js'
 import type { ResponseHeaders } from './header.js'
 
-/** Answers that go out together: what is there by then, as far as it fits into so many bytes. */
+/** Pending responses are combined into one write until they reach this size. */
 const writeBatchBytes = 64 * 1024
 
 const headerTag = 0x0a
@@ -20,14 +20,17 @@ const idTag = 0x10
 const fragmentTag = 0x38
 const eventTag = 0x5a
 
-/** What a pass over a stream's batches says of them. */
+/**
+ * The framed responses from one pass over the pending batches of a stream, with the number of
+ * events in them.
+ */
 export interface EncodedWatchResponses extends FramedMessages {
   readonly eventCount: number
 }
 
 export class WatchResponseEncoder {
   readonly #headers: ResponseHeaders
-  /** Of an answer that a client takes in pieces. */
+  /** The size limit of one response for a watcher that accepts fragments. */
   readonly #fragmentBytesMax: number
   #bytes = Buffer.allocUnsafeSlow(writeBatchBytes)
   #usedBytes = 0
@@ -38,7 +41,10 @@ export class WatchResponseEncoder {
     this.#fragmentBytesMax = bytesMax
   }
 
-  /** Undefined: `take` gave nothing. The bytes are valid until the next call. */
+  /**
+   * Encodes the batches that `take` returns, or returns undefined if there are none. The bytes are
+   * valid only until the next call.
+   */
   encodePending(take: () => WatchBatch | undefined): EncodedWatchResponses | undefined {
     this.#usedBytes = 0
     this.#messageCount = 0
@@ -71,7 +77,7 @@ export class WatchResponseEncoder {
     }
   }
 
-  /** An answer about the watcher itself: created, canceled or progress. */
+  /** Encodes a response about the watcher itself: created, canceled or progress. */
   #encodeNotice({ watchId, revision, notice }: WatchBatch): Uint8Array {
     return WatchResponse.encode({
       header: this.#headers.message(revision),
@@ -105,7 +111,8 @@ export class WatchResponseEncoder {
     offset = writeField(bytes, offset, headerTag, header)
     if (id.length > 0) {
       bytes[offset++] = idTag
-      for (let i = 0; i < id.length; i++) bytes[offset++] = id[i] as number // i < length
+      // `i` is less than the length.
+      for (let i = 0; i < id.length; i++) bytes[offset++] = id[i] as number 
     }
     if (isFragment) {
       bytes[offset++] = fragmentTag
@@ -114,7 +121,10 @@ export class WatchResponseEncoder {
     for (const event of events) offset = writeMessageField(bytes, offset, eventTag, event)
   }
 
-  /** Writes the head of a message of that size, and returns where the message is to stand. */
+  /**
+   * Writes the gRPC prefix for a message of `size` bytes, and returns the offset at which to write
+   * the message.
+   */
   #reserveMessage(size: number): number {
     const start = this.#usedBytes + messagePrefixBytes
     const end = start + size
@@ -132,7 +142,9 @@ export class WatchResponseEncoder {
 
 const emptyBytes = new Uint8Array(0)
 
-/** Splits between events so that each piece stays below the limit, or holds a single event. */
+/**
+ * Splits `events` into fragments, each of which is smaller than `bytesMax` or holds a single event.
+ */
 function splitIntoFragments(events: readonly WatchEvent[], bytesMax: number): WatchEvent[][] {
   const eventFragments: WatchEvent[][] = []
   let fragment: WatchEvent[] = []

@@ -1,6 +1,7 @@
-// watch.ts: the Watch service: many watchers on one stream. What a client asks for goes to the
-// hub as it comes; what the hub has to tell goes out as fast as the client takes it. The two
-// directions are independent: a client that has no more to say goes on watching.
+// This module implements the Watch service, which multiplexes many watchers on one stream. Requests
+// are passed to the `WatchHub` as they arrive, and responses are sent as fast as the client reads
+// them. The two directions are independent, so a client that has closed its sending side keeps
+// receiving events.
 import * as rpc from '../../protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import type { ServerStream } from '../../protocol/grpc/server/server.js'
@@ -12,7 +13,7 @@ import { framedWriter, type MethodTable, service, streaming } from './handlers.j
 import type { ServiceDeps } from './service-deps.js'
 import { WatchResponseEncoder } from './watch-responses.js'
 
-/** What this service uses of its member. */
+/** The dependencies of the Watch service. */
 type WatchDeps = Pick<
   ServiceDeps,
   'config' | 'hub' | 'lessor' | 'auth' | 'access' | 'headers' | 'stats' | 'clock'
@@ -68,16 +69,23 @@ async function receiveRequests(deps: WatchDeps, stream: ServerStream, watchStrea
   }
 }
 
-/** Reasons that the client is told as they are; all else is a denied permission to it. */
+/**
+ * The errors that are reported to the client unchanged. All others are reported as a denied
+ * permission.
+ */
 const reportedErrorCodes: readonly string[] = ['userEmpty', 'invalidAuthToken', 'authOldRevision']
 
-/** Why the caller may not watch these keys, in the words of Go's gRPC; undefined: they may. */
+/**
+ * Returns why the caller may not watch these keys, formatted as a Go gRPC error, or undefined if
+ * the watch is allowed.
+ */
 async function checkWatchPermission(
   deps: WatchDeps,
   request: rpc.WatchCreateRequest,
   stream: ServerStream,
 ) {
-  // Refused for that first, and by WatchStream.
+  // A negative start revision takes precedence over a permission error, and `WatchStream` rejects
+  // it.
   if (!deps.auth.isEnabled || Number(request.start_revision) < 0) return undefined
   const key = request.key.length === 0 ? firstKey : request.key
   try {
@@ -118,8 +126,8 @@ interface SendOptions {
 }
 
 /**
- * Sends what there is to tell for as long as the client takes it. By callbacks, as a thousand
- * streams may be told of one write: promises would cost more than the answers.
+ * Sends pending responses as fast as the client reads them. It uses callbacks because one write may
+ * notify a thousand streams, and promises would cost more than the responses themselves.
  */
 function sendResponses(
   stream: ServerStream,

@@ -1,6 +1,7 @@
-// well-formed.ts: stands before the handlers and lets in only bytes that are a message of the
-// method's request type. The refusals are those of Go's gRPC, which reads a request before anything
-// looks at it; for the streams whose clients may break them off, etcd's words are logged.
+// This module wraps RPC handlers so that they receive only well-formed protobuf messages of the
+// method's request type. The errors match those of Go's gRPC, which decodes a request before any
+// handler sees it. If receiving fails on a Watch or LeaseKeepAlive stream, etcd's warning is
+// logged.
 
 import type { Log } from '../../platform/log.js'
 import { messages, methods, numbers } from '../../protocol/etcd/gen/schema.js'
@@ -10,6 +11,7 @@ import { RpcError, Status } from '../../protocol/grpc/status.js'
 import { goName } from '../slow-requests.js'
 import { overrideStream, streaming, unary } from './handlers.js'
 
+/** Wraps `handler` so that malformed requests are rejected before they reach it. */
 export function withWireValidation(path: string, handler: Handler, log: Log): Handler {
   const type = methods[path]?.request
   if (type === undefined) return handler
@@ -48,7 +50,9 @@ function malformedMessageError(problem: string): RpcError {
   return new RpcError(Status.internal, details)
 }
 
-/** A client that goes away, or whose time is over, is nothing to tell. */
+/**
+ * Returns true if the client cancelled or its deadline expired, neither of which is worth logging.
+ */
 const isClientGone = ({ code }: RpcError): boolean =>
   code === Status.canceled || code === Status.deadlineExceeded
 
@@ -60,32 +64,39 @@ const receiveFailureWarnings: Readonly<Record<string, string>> = {
 
 interface FieldSchema {
   readonly name: string
-  /** 0 varint, 1 eight bytes, 2 length and bytes, 5 four bytes. */
+  /**
+   * The protobuf wire type: 0 is a varint, 1 is eight bytes, 2 is length-delimited, and 5 is four
+   * bytes.
+   */
   readonly wireType: number
-  /** Numbers of a list may come one by one or together. */
+  /** True for a repeated numeric field, which may be encoded either packed or unpacked. */
   readonly isPackable: boolean
   readonly message: MessageSchema | undefined
 }
 
-/** By number. */
+/** The fields of a message type, indexed by field number. */
 type MessageSchema = readonly (FieldSchema | undefined)[]
 
-/** Transactions may hold transactions, though not more deeply than they may have operations. */
+/**
+ * The maximum nesting depth. Transactions can be nested, but no deeper than their limit on
+ * operations.
+ */
 const depthMax = 1000
 
-/** As protobuf has it. */
+/** The largest field number that protobuf allows. */
 const fieldNumberMax = 2 ** 29 - 1
 
 const unexpectedEof = 'unexpected EOF'
 
 /**
- * Whether the bytes of a request are a message of its type, and what is wrong with them if not, in
- * the words of Go's reader. Handlers hand the client's bytes on to the log, often without a look at
- * every field; what cannot be read again there would end this member, and every other, at each
- * start. So it is looked at before: tags, lengths, wire types, messages inside. It is as strict as
- * etcd's reader, which, unlike our codecs, refuses a known field of another type.
+ * Checks that `bytes` is a well-formed message of `type`, which is a full name such as
+ * `etcdserverpb.RangeRequest`. Returns the error text of Go's decoder, or undefined if the message
+ * is valid.
  *
- * Undefined: they are. `type` is a full name, as in etcdserverpb.RangeRequest.
+ * Handlers pass the client's bytes on to the log, often without reading every field. An entry that
+ * cannot be decoded would crash every member, on every start. Tags, lengths, wire types and nested
+ * messages are therefore validated first. The check is as strict as etcd's decoder, which, unlike
+ * this project's codecs, rejects a known field with the wrong wire type.
  */
 export const findWireError = (type: string, bytes: Uint8Array): string | undefined =>
   new WireValidator(bytes).validateMessage(messageSchema(type), bytes.length, 0)
@@ -132,7 +143,7 @@ class WireValidator {
     return this.validateMessage(field.message, this.#offset + length, depth + 1)
   }
 
-  /** Nobody sends groups any more; a field that nobody knows may be one. */
+  /** Skips a group. Groups are obsolete, but an unknown field may still be one. */
   #skipGroup(end: number, depth: number): string | undefined {
     if (depth > depthMax) return 'proto: exceeded maximum recursion depth'
     for (;;) {
@@ -150,7 +161,7 @@ class WireValidator {
     return undefined
   }
 
-  /** A field's number times eight, and its wire type; or what is wrong with it. */
+  /** Reads a tag (the field number times eight, plus the wire type), or returns an error text. */
   #readTag(end: number): number | string {
     const tag = this.#readVarint(end)
     if (typeof tag === 'string') return tag
@@ -159,7 +170,10 @@ class WireValidator {
     return `proto: illegal tag ${number} (wire type ${tag % 8})`
   }
 
-  /** Exact up to 2^53, and too large for any length above; or what is wrong with it. */
+  /**
+   * Reads a varint, or returns an error text. The value is exact up to 2^53, and anything larger is
+   * too large for a length anyway.
+   */
   #readVarint(end: number): number | string {
     const from = this.#offset
     const to = varintEnd(this.#bytes, from, end)
@@ -181,7 +195,8 @@ function messageSchema(type: string): MessageSchema {
   const cachedSchema = schemaCache.get(type)
   if (cachedSchema !== undefined) return cachedSchema
   const fields: (FieldSchema | undefined)[] = []
-  schemaCache.set(type, fields) // before its fields: a transaction holds itself
+  // Cache it before resolving its fields, because TxnRequest is recursive.
+  schemaCache.set(type, fields) 
   const fieldNumbers = numbers[type] ?? []
   for (const [index, [name, declaredType]] of Object.entries(messages[type] ?? {}).entries()) {
     fields[fieldNumbers[index] ?? 0] = fieldSchema(name, declaredType)

@@ -1,7 +1,6 @@
-// admission.ts: which certificates may come in, of those that the authority of a port vouches for:
-// those with certain common names, or for certain hosts; none that were taken back; and, at the
-// port for members, none from another address than they are for. The rules and their order are
-// etcd's.
+// This module applies additional checks to certificates that a port's trusted CA has signed:
+// allowed common names, allowed host names, revocation and, on the peer port, a match with the
+// remote address. The rules and their order are etcd's.
 import type { X509Certificate } from 'node:crypto'
 import { lookup, reverse } from 'node:dns/promises'
 import { isIP } from 'node:net'
@@ -12,27 +11,42 @@ import { ConfigError } from '../config.js'
 import { readConfiguredFile } from './port-files.js'
 
 export interface AdmissionRules {
-  /** None: any. */
+  /** The allowed common names. An empty list allows any. */
   commonNames: readonly string[]
-  /** None: any. */
+  /** The allowed host names. An empty list allows any. */
   hostnames: readonly string[]
-  /** Certificates that the authority took back. */
+  /** The path of the certificate revocation list (CRL). */
   crlFile: string | undefined
-  /** The certificate has to name the address that its owner comes from, if it names any. */
+  /**
+   * Whether a certificate that lists addresses or host names must match the client's remote
+   * address.
+   */
   isAddressChecked: boolean
 }
 
-/** Undefined: every certificate may come in that the authority signed. */
+/**
+ * The additional certificate checks of a port, or undefined if every certificate that the CA signed
+ * is accepted.
+ */
 export type Admission =
   | {
-      /** Why a client may not come in. Never rejects. */
+      /**
+       * Returns the reason to reject a client, or undefined to accept it. It rereads the CRL, and
+       * its promise never rejects.
+       */
       refusal(client: TlsClient): Promise<string | undefined>
-      /** The same of a server that was dialled, by what was known of it last. */
+      /**
+       * Returns the reason to reject the certificate of a dialed server, using the most recently
+       * read CRL.
+       */
       problem(certificate: X509Certificate): string | undefined
     }
   | undefined
 
-/** @throws ConfigError when the list of what was taken back cannot be read */
+/**
+ * Creates the checks for `rules`.
+ * @throws ConfigError if the CRL cannot be read
+ */
 export async function newAdmission(rules: AdmissionRules, files: Files): Promise<Admission> {
   const { commonNames, hostnames, crlFile, isAddressChecked } = rules
   const isRestricted = commonNames.length > 0 || hostnames.length > 0 || crlFile !== undefined
@@ -43,11 +57,11 @@ export async function newAdmission(rules: AdmissionRules, files: Files): Promise
   return {
     problem,
     async refusal({ certificate, address }) {
-      if (certificate === undefined) return undefined // then none was asked for
+      if (certificate === undefined) return undefined // The port did not request a certificate.
       try {
         revoked = await readRevokedSerials(crlFile, files)
       } catch (error) {
-        // Nobody knows now who is on it.
+        // Reject the client, because without the CRL any certificate might be revoked.
         return (error as Error).message
       }
       return (
@@ -71,7 +85,7 @@ async function readRevokedSerials(
   }
 }
 
-/** Authorities between the root and the client may have been taken back as well. */
+/** Checks the whole chain, because an intermediate CA may have been revoked too. */
 function revocationProblem(certificate: X509Certificate, revoked: ReadonlySet<string>) {
   for (
     let current: X509Certificate | undefined = certificate;
@@ -97,25 +111,31 @@ function nameProblem(
     : 'client certificate authentication failed'
 }
 
-/** As Go has it: of several the last. */
+/** Returns the certificate's common name. If it has several, the last one is used, as in Go. */
 function commonName(certificate: X509Certificate): string {
   const name: unknown = certificate.toLegacyObject().subject?.CN
   return String((Array.isArray(name) ? name.at(-1) : name) ?? '')
 }
 
-/** By its alternative names alone. */
+/**
+ * Returns whether the certificate is valid for `host`, considering only its subject alternative
+ * names.
+ */
 function isValidForHost(certificate: X509Certificate, host: string): boolean {
   if (isIP(host) !== 0) return certificate.checkIP(host) !== undefined
   const matchedName = certificate.checkHost(host, { subject: 'never', partialWildcards: false })
   return matchedName !== undefined
 }
 
-/** A name counts if it leads to the address, or the address to it. */
+/**
+ * Returns an error text if the certificate does not match the remote address. A DNS name matches
+ * through either a forward or a reverse lookup.
+ */
 async function addressProblem(certificate: X509Certificate, remoteAddress: string) {
   const names = (certificate.subjectAltName ?? '').split(', ')
   const hosts = names.filter((name) => name.startsWith('DNS:')).map((name) => name.slice(4))
   const hasAddress = names.some((name) => name.startsWith('IP Address:'))
-  // A port that listens on both families tells an old address in the form of the new one.
+  // A dual-stack socket reports an IPv4 address in IPv4-mapped IPv6 form.
   const address = remoteAddress.replace(/^::ffff:(?=[\d.]+$)/i, '')
   if (address === '' || (hosts.length === 0 && !hasAddress)) return undefined
   if (hasAddress && certificate.checkIP(address) !== undefined) return undefined
@@ -151,22 +171,23 @@ interface DerValue {
 const tags = { integer: 0x02, utcTime: 0x17, generalizedTime: 0x18, sequence: 0x30 } as const
 
 /**
- * Reads the list of certificates that an authority took back (RFC 5280 §5): PEM, as
- * authorities hand it out, or DER, the only form that etcd takes since 3.5. Of its DER, a tree of
- * tag, length and contents, only this matters:
+ * Parses a certificate revocation list (RFC 5280 §5) and returns the revoked serial numbers in the
+ * format of `X509Certificate.serialNumber`. The file may be PEM, as CAs distribute it, or DER, the
+ * only form that etcd accepts since 3.5. Only this part of the DER tree is used:
  *
- *     list ─┬─ what is signed ─┬─ (version) algorithm issuer time (next time)
- *           │                  └─ revoked: sequence of ─── sequence ─── serial number, time, ...
+ *     list ─┬─ signed part ─┬─ (version) algorithm issuer time (next time)
+ *           │               └─ revoked: sequence of ─── sequence ─── serial number, time, ...
  *           └─ algorithm, signature
  *
- * As with etcd a number counts whoever issued the certificate, and the list does not expire.
- * Serial numbers as `X509Certificate` writes them. @throws Error when it is not such a list
+ * As in etcd, a serial number matches regardless of the certificate's issuer, and the list never
+ * expires.
+ * @throws Error if the file is not a CRL
  */
 function parseRevokedSerials(file: Buffer): ReadonlySet<string> {
   const [list] = parseDerValues(toDer(file))
   const [signedPart] = parseDerValues(sequenceContents(list))
   const fields = parseDerValues(sequenceContents(signedPart))
-  // The issuer is a sequence, too, but stands before the time.
+  // The issuer is also a sequence, but it comes before the time.
   const timeIndex = fields.findIndex(
     ({ tag }) => tag === tags.utcTime || tag === tags.generalizedTime,
   )
@@ -197,7 +218,7 @@ function sequenceContents(value: DerValue | undefined): Buffer {
   return value.contents
 }
 
-/** The values that stand one after the other in `der`. */
+/** Splits `der` into its consecutive tag-length-value elements. */
 function parseDerValues(der: Buffer): DerValue[] {
   const elements: DerValue[] = []
   for (let offset = 0; offset < der.length; ) {

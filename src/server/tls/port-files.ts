@@ -1,28 +1,33 @@
-// port-files.ts: the PEM files behind one port, read anew before each handshake, because
-// certificates that renew themselves every day are replaced while the server runs. What is checked
-// at the start is checked then, too: files that do not fit together, since only one of them has
-// been replaced so far, leave what there was, and so does a file that is missing.
+// `PortFiles` holds the PEM files of one TLS port and rereads them before each handshake, because
+// short-lived certificates are replaced while the server runs. Reloaded files are validated as they
+// are at startup. If a file is missing, or the files do not match because only one has been
+// replaced so far, the previous contents stay in use.
 import { createPrivateKey, type X509Certificate } from 'node:crypto'
 import type { Files } from '../../platform/files.js'
 import type { Log } from '../../platform/log.js'
 import { normalizePem, parseCertificates } from '../../protocol/grpc/tls/pem.js'
 import { ConfigError } from '../config.js'
 
-/** Names of files; undefined: there is none. */
+/** The paths of a port's PEM files. A path is undefined if it is not configured. */
 export interface PortFileNames {
   certFile: string | undefined
   keyFile: string | undefined
   trustedCaFile: string | undefined
-  /** Another pair, for connections that this server dials. */
+  /** An optional separate certificate and key for outgoing connections. */
   clientCertFile?: string | undefined
   clientKeyFile?: string | undefined
 }
 
+/** A certificate and its private key, both in PEM format. */
 export interface CertKeyPair {
   cert: string
   key: string
 }
 
+/**
+ * The PEM contents of a port's files. `client` is the separate pair for outgoing connections, if
+ * there is one.
+ */
 export interface PortMaterial extends CertKeyPair {
   ca: string | undefined
   client: CertKeyPair | undefined
@@ -37,12 +42,15 @@ export class PortFiles {
   readonly #names: PortFileNames
   readonly #deps: PortFilesDeps
   #contents: readonly Buffer[]
-  /** As it was at the last look. */
+  /** The certificates and keys from the last successful load. */
   material: PortMaterial
-  /** Of the looks that began, the last one whose result counts: reads may overtake each other. */
+  /**
+   * The sequence number of the newest reload whose result was used. Concurrent reloads may finish
+   * out of order.
+   */
   #lastAppliedReload = 0
   #reloadCount = 0
-  /** Why new files were not taken, told once. */
+  /** The last reload error, kept so that it is logged only once. */
   #lastError = ''
 
   private constructor(
@@ -56,14 +64,20 @@ export class PortFiles {
     this.material = material
   }
 
-  /** @throws ConfigError naming the file that cannot be used */
+  /**
+   * Loads and validates the files.
+   * @throws ConfigError naming the file that cannot be used
+   */
   static async open(names: PortFileNames, deps: PortFilesDeps): Promise<PortFiles> {
     checkNames(names)
     const contents = await readAll(names, deps.files)
     return new PortFiles(names, deps, { contents, material: parseMaterial(names, contents) })
   }
 
-  /** The same object as long as no file changed. Never rejects. */
+  /**
+   * Rereads the files and returns the current material, which is the same object as long as no file
+   * changes. It never rejects.
+   */
   async reload(): Promise<PortMaterial> {
     const reloadNumber = ++this.#reloadCount
     try {
@@ -95,7 +109,10 @@ const allPaths = (names: PortFileNames): (string | undefined)[] => [
   names.clientKeyFile,
 ]
 
-/** @throws ConfigError with etcd's texts */
+/**
+ * Checks that certificates and keys are configured in pairs.
+ * @throws ConfigError with etcd's texts
+ */
 function checkNames({ certFile, keyFile, clientCertFile, clientKeyFile }: PortFileNames): void {
   if (certFile === undefined || keyFile === undefined) {
     const pathsText = `[key: ${keyFile ?? ''}, cert: ${certFile ?? ''}]`
@@ -108,7 +125,9 @@ function checkNames({ certFile, keyFile, clientCertFile, clientKeyFile }: PortFi
   }
 }
 
-/** In the order of `listed`; empty for a file that was not named. */
+/**
+ * Reads the files in the order of `allPaths`. A file that is not configured yields an empty buffer.
+ */
 function readAll(names: PortFileNames, files: Files): Promise<Buffer[]> {
   return Promise.all(
     allPaths(names).map((file) =>
@@ -117,6 +136,10 @@ function readAll(names: PortFileNames, files: Files): Promise<Buffer[]> {
   )
 }
 
+/**
+ * Reads a file that the configuration names.
+ * @throws ConfigError if it cannot be read
+ */
 export async function readConfiguredFile(files: Files, file: string): Promise<Buffer> {
   try {
     return await files.readFile(file)
@@ -136,7 +159,10 @@ function parseMaterial(names: PortFileNames, contents: readonly Buffer[]): PortM
   return { cert, key, ca: ca || undefined, client }
 }
 
-/** For a port whose certificate is not from a file. @throws ConfigError */
+/**
+ * Reads and validates the CA file of a port that uses a self-signed certificate.
+ * @throws ConfigError
+ */
 export async function readTrustedCa(file: string, files: Files): Promise<string> {
   const ca = normalizePem(await readConfiguredFile(files, file))
   firstCertificate(ca, file)
@@ -157,7 +183,7 @@ function checkPair(
   if (!keyMatches) throw new ConfigError(`${keyFile} is not the private key of ${certFile}`)
 }
 
-/** The first of the file's certificates, all of which have to be well-formed. */
+/** Returns the first certificate in `pem`, and throws unless all of them are well-formed. */
 function firstCertificate(pem: string, file: string): X509Certificate {
   const message = `${file}: not a certificate in PEM form`
   let first: X509Certificate | undefined

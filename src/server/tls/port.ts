@@ -1,8 +1,9 @@
-// port.ts: how a port with TLS proves itself and whom it lets in, for clients and members alike:
-// from files, which may be replaced while the server runs, or with a certificate of its own.
+// This module builds the TLS configuration of the client and peer ports: the certificate that a
+// port presents and the clients that it accepts. The certificate either comes from files, which may
+// be replaced while the server runs, or is self-signed.
 //
-// A setting that keeps somebody out is obeyed or stops the server. It cannot be obeyed where nobody
-// has to show a certificate that an authority signed.
+// A setting that restricts access is never silently ignored. If it cannot be enforced because
+// clients do not have to present a CA-signed certificate, the server fails to start.
 
 import { getCiphers } from 'node:tls'
 import type { ServerTls, TlsProtocol } from '../../protocol/grpc/server/server.js'
@@ -17,19 +18,29 @@ interface PortSettings {
   port: 'client' | 'peer'
   names: PortFileNames
   rules: AdmissionRules
-  /** Whoever comes must show a certificate. */
+  /** Whether clients must present a certificate. */
   requiresClientCert: boolean
-  /** URLs to make a certificate for when there is none; undefined: none is made. */
+  /**
+   * The URLs to generate a self-signed certificate for if no files are configured, or undefined if
+   * auto TLS is off.
+   */
   autoTlsUrls: readonly string[] | undefined
 }
 
 export interface PortTls {
   listen: ServerTls
-  /** How it proves itself as a client, and checks servers. */
+  /**
+   * Returns the current settings for outgoing connections: the certificate to present and how to
+   * verify servers.
+   */
   dial: () => PeerTls
 }
 
-/** Undefined: there is no certificate, so only plain URLs work. @throws ConfigError */
+/**
+ * Builds the TLS configuration of one port. Returns undefined if there is no certificate, in which
+ * case only non-TLS URLs work.
+ * @throws ConfigError
+ */
 async function portTls(
   config: ServerConfig,
   platform: Platform,
@@ -43,7 +54,7 @@ async function portTls(
     cert,
     key,
     protocol,
-    // As in etcd: whoever names an authority wants clients to be vouched for by it.
+    // As in etcd, configuring a trusted CA makes client certificates mandatory.
     ...(ca === undefined ? {} : { ca, requireClientCert: true }),
     ...(admission && { refusal: admission.refusal }),
   })
@@ -57,7 +68,7 @@ async function portTls(
   const { trustedCaFile } = names
   const ca = trustedCaFile && (await readTrustedCa(trustedCaFile, platform.files))
   const listen = toServerTls({ ...pair, ca, client: undefined })
-  // Nobody vouches for the certificate of another member that makes its own.
+  // Other members' self-signed certificates cannot be verified.
   return { listen, dial: () => ({ ...pair, insecureSkipVerify: true }) }
 }
 
@@ -77,7 +88,8 @@ function tlsFromFiles(
     return currentTls
   }
   const dial = (): PeerTls => {
-    // Dialling does not wait: it goes by the last look, and the next attempt by this one.
+    // Dialing does not wait for the reload. This attempt uses the files loaded earlier, and the
+    // next one sees the new ones.
     void files.reload()
     const { client, ca, ...pair } = files.material
     const problem = admission?.problem
@@ -89,7 +101,10 @@ function tlsFromFiles(
 const hasFiles = ({ certFile, keyFile }: PortFileNames): boolean =>
   certFile !== undefined || keyFile !== undefined
 
-/** @throws ConfigError with etcd's texts where it has one */
+/**
+ * Checks that the access restrictions are consistent and can be enforced.
+ * @throws ConfigError with etcd's text where there is one
+ */
 function checkRules({ port, names, rules, requiresClientCert, autoTlsUrls }: PortSettings): void {
   const { commonNames, hostnames, crlFile } = rules
   const flagPrefix = port === 'peer' ? 'peer-' : ''
@@ -113,7 +128,10 @@ function checkRules({ port, names, rules, requiresClientCert, autoTlsUrls }: Por
   }
 }
 
-/** Undefined: nothing was configured, so only plain URLs can be used. @throws ConfigError */
+/**
+ * Builds the TLS configuration of the client port. Returns undefined if TLS is not configured.
+ * @throws ConfigError
+ */
 export async function clientTls(
   config: ServerConfig,
   platform: Platform,
@@ -135,9 +153,10 @@ export async function clientTls(
 }
 
 /**
- * The settings of TLS between members: one port's, and what the member shows when it dials others,
- * which is the same certificate unless there is another one for that. Undefined: nothing was
- * configured, so members meet on plain URLs. @throws ConfigError
+ * Builds the TLS configuration for listening to and dialing other members. Both use the same
+ * certificate unless a separate client certificate is configured. Returns undefined if peer TLS is
+ * not configured.
+ * @throws ConfigError
  */
 export async function peerTls(
   config: ServerConfig,
@@ -185,8 +204,8 @@ type TlsSettings = Pick<ServerConfig, 'cipherSuites' | 'tlsMinVersion' | 'tlsMax
 const versions = { 'TLS1.2': 'TLSv1.2', 'TLS1.3': 'TLSv1.3' } as const
 
 /**
- * The versions and cipher suites that a port with TLS agrees to, as etcd's flags name them. Suites
- * of TLS 1.3 are not chosen, as in Go: all three are always there.
+ * Converts etcd's flags for TLS versions and cipher suites to Node's options. As in Go, the TLS 1.3
+ * suites are not configurable: all three are always enabled.
  * @throws ConfigError with etcd's texts
  */
 function tlsProtocol(settings: TlsSettings): TlsProtocol {
@@ -216,7 +235,7 @@ function cipherList(suites: readonly string[]): string {
 }
 
 /**
- * The names of the registry say what OpenSSL's say, with more words:
+ * Converts an IANA cipher suite name to the shorter OpenSSL name:
  *
  *     TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256    ECDHE-RSA-AES128-GCM-SHA256
  *     TLS_RSA_WITH_AES_256_CBC_SHA             AES256-SHA

@@ -1,6 +1,6 @@
-// self-signed.ts: a certificate that nobody vouches for, for --auto-tls: it encrypts, and proves
-// nothing. Node can make keys and signatures but no certificates, so the few structures of X.509
-// that one needs are written here as DER: a tag, a length, and the contents.
+// This module generates the self-signed certificates for --auto-tls and --peer-auto-tls, which
+// provide encryption but no authentication. Node can create keys and signatures but not
+// certificates, so the few X.509 structures needed are encoded here as DER (tag, length, contents).
 import { createPublicKey, generateKeyPairSync, sign, X509Certificate } from 'node:crypto'
 import { isIPv4, isIPv6 } from 'node:net'
 import path from 'node:path'
@@ -11,7 +11,10 @@ import type { CertKeyPair } from './port-files.js'
 
 const dayMs = 24 * 60 * 60 * 1000
 
-/** For these host names and addresses, from now on. */
+/**
+ * Generates a key and a self-signed certificate for the given host names and IP addresses, valid
+ * for `years` from `nowMs`.
+ */
 export function createSelfSigned(
   hosts: readonly string[],
   { nowMs, serial, years = 1 }: { nowMs: number; serial: Buffer; years?: number },
@@ -20,8 +23,9 @@ export function createSelfSigned(
   const publicKey = createPublicKey(privateKey).export({ type: 'spki', format: 'der' })
   const validity = [encodeTime(nowMs - dayMs), encodeTime(nowMs + years * 365 * dayMs)]
   const signedPart = sequence(
-    derValue(0xa0, integer(Buffer.from([2]))), // version 3
-    integer(Buffer.concat([Buffer.from([1]), serial])), // above zero
+    derValue(0xa0, integer(Buffer.from([2]))), // X.509 version 3
+    // The leading 1 keeps the serial number positive.
+    integer(Buffer.concat([Buffer.from([1]), serial])), 
     ecdsaWithSha256,
     distinguishedName,
     sequence(...validity),
@@ -35,7 +39,10 @@ export function createSelfSigned(
   return { cert: toPem(certificate), key }
 }
 
-/** No key usage: OpenSSL trusts a certificate that signs itself only if it may sign. */
+/**
+ * Builds the extensions. Key usage is omitted, because OpenSSL trusts a self-signed certificate
+ * only if it is allowed to sign certificates.
+ */
 function extensions(hosts: readonly string[]): Buffer[] {
   const names = hosts.map((host) => {
     if (isIPv4(host)) return derValue(0x87, Buffer.from(host.split('.').map(Number)))
@@ -51,7 +58,7 @@ function extensions(hosts: readonly string[]): Buffer[] {
   ]
 }
 
-/** Eight groups, some of which `::` stands for. */
+/** Converts an IPv6 address to 16 bytes, expanding `::` to the missing zero groups. */
 function ipv6Bytes(host: string): Buffer {
   const [head = '', tail] = host.split('::')
   const splitGroups = (text: string): string[] => (text === '' ? [] : text.split(':'))
@@ -62,7 +69,7 @@ function ipv6Bytes(host: string): Buffer {
   return Buffer.from(allGroups.map((group) => group.padStart(4, '0')).join(''), 'hex')
 }
 
-/** Object identifiers, encoded. */
+/** The DER-encoded object identifiers, in hexadecimal. */
 const oids = {
   ecdsaWithSha256: '2a8648ce3d040302',
   organization: '55040a',
@@ -85,14 +92,14 @@ const integer = (bytes: Buffer): Buffer => derValue(0x02, bytes)
 
 const objectId = (hex: string): Buffer => derValue(0x06, Buffer.from(hex, 'hex'))
 
-/** A bit string of whole bytes. */
+/** Encodes a BIT STRING with no unused bits. */
 const bitString = (bytes: Buffer): Buffer =>
   derValue(0x03, Buffer.concat([Buffer.from([0]), bytes]))
 
 const extension = (oid: string, value: Buffer): Buffer =>
   sequence(objectId(oid), derValue(0x04, value))
 
-/** UTCTime, with two digits of the year, until 2050, and GeneralizedTime from then on. */
+/** Encodes a time as UTCTime (two-digit year) before 2050, and as GeneralizedTime from then on. */
 function encodeTime(ms: number): Buffer {
   const text = new Date(ms).toISOString().replace(/[-:T]|\.\d+/g, '')
   return text < '2050'
@@ -110,18 +117,19 @@ const ecdsaWithSha256 = sequence(objectId(oids.ecdsaWithSha256))
 const organization = sequence(objectId(oids.organization), derValue(0x0c, Buffer.from('etcd')))
 const distinguishedName = sequence(derValue(0x31, organization))
 
-/**
- * The certificate that a port makes for itself (--auto-tls, --peer-auto-tls). It is kept in the
- * data directory, where etcd has it, so that it stays the same as long as it is valid.
- */
+/** Identifies the port that a self-signed certificate is for. */
 interface SelfSignedOptions {
-  /** Below `fixtures/` in the data directory. */
+  /** The subdirectory of `fixtures/` in the data directory. */
   folder: 'client' | 'peer'
-  /** The certificate is for their hosts. */
+  /** The URLs whose hosts the certificate covers. */
   urls: readonly string[]
 }
 
-/** Without a data directory it is a new one at each start. */
+/**
+ * Returns a port's self-signed certificate and key. They are stored in the data directory, at the
+ * same path as in etcd, and reused until the certificate expires. Without a data directory, new
+ * ones are generated at each start.
+ */
 export async function loadOrCreateSelfSigned(
   { dataDir, selfSignedCertValidityYears: years }: ServerConfig,
   { files, clock, random, log }: Platform,

@@ -1,5 +1,6 @@
-// alarm.ts: which members are in trouble, as the log says. An active alarm refuses requests on
-// every member: NOSPACE those that grow the store, CORRUPT all that change it.
+// `Alarms` holds the active alarms of the cluster, which are raised and cleared through the Raft
+// log. An active alarm makes every member reject requests: NOSPACE rejects those that grow the
+// store, and CORRUPT rejects all that modify it.
 import { AlarmType } from '../../protocol/etcd/gen/rpc.js'
 import { type AlarmRecord, alarmKey } from '../schema.js'
 
@@ -16,21 +17,27 @@ export class Alarms {
     return false
   }
 
-  /** All of one type, in the order of their keys; NONE: of every type. */
+  /** Returns the active alarms of one type, sorted by their bucket keys. NONE selects all types. */
   list(type: AlarmType = AlarmType.NONE): AlarmRecord[] {
     return [...this.#active.values()]
       .filter(({ alarm }) => type === AlarmType.NONE || alarm === type)
       .sort((a, b) => Buffer.compare(alarmKey(a), alarmKey(b)))
   }
 
-  /** An alarm of type NONE is nothing to raise. */
+  /**
+   * Raises an alarm and returns it in an array. An alarm of type NONE is ignored, and the array is
+   * then empty.
+   */
   activate(alarm: AlarmRecord): AlarmRecord[] {
     if (alarm.alarm === AlarmType.NONE) return []
     this.#active.set(mapKey(alarm), alarm)
     return [alarm]
   }
 
-  /** Member and type must fit exactly; what was not raised is no error. */
+  /**
+   * Clears the alarm with exactly this member and type, and returns it in an array. If it was not
+   * active, the array is empty.
+   */
   deactivate(alarm: AlarmRecord): AlarmRecord[] {
     return this.#active.delete(mapKey(alarm)) ? [alarm] : []
   }

@@ -1,6 +1,6 @@
-// auth.ts: what requests about users and roles do, once they come out of the log. Questions
-// go through the log too, so that the answer is of one moment for all members, and so does a
-// login, so that every member knows its token.
+// This module applies committed auth requests to the `AuthStore`. Read-only requests also go
+// through the Raft log, so that their result reflects the same state on all members. Logins go
+// through it so that every member can validate the token.
 import type { Permission } from '../../protocol/etcd/gen/auth.js'
 import type { InternalRaftRequest } from '../../protocol/etcd/gen/raft_internal.js'
 import type { AuthStore } from '../auth/store.js'
@@ -14,11 +14,11 @@ export type AuthResult =
 
 interface ApplyContext {
   identity: Identity | undefined
-  /** Of the entry in the log. */
+  /** The index of the request's log entry. */
   index: number
 }
 
-/** Requests of administrators: their proposer must have the role root. */
+/** The requests that require the root role. */
 const adminRequests = [
   'auth_enable',
   'auth_disable',
@@ -37,7 +37,10 @@ const adminRequests = [
 
 const doneResult = { kind: 'done' } as const
 
-/** Undefined: the request is about something else. @throws EtcdError; nothing has changed then */
+/**
+ * Applies an auth request. Returns undefined if `request` is of another kind.
+ * @throws EtcdError if the request is rejected, in which case nothing has changed.
+ */
 export function applyAuth(
   auth: AuthStore,
   request: InternalRaftRequest,
@@ -48,7 +51,8 @@ export function applyAuth(
     const { name: user, simple_token: tokenPrefix } = request.authenticate
     return { kind: 'login', login: auth.logIn({ user, tokenPrefix, index }) }
   }
-  if (request.auth_status) return doneResult // of etcd members only: asked there, answered there
+  // Only etcd members log this request, and the member that received it sends the response.
+  if (request.auth_status) return doneResult 
   if (request.auth_user_get || request.auth_role_get) return getUserOrRole(auth, request, identity)
   if (request.auth_user_list) return { kind: 'names', names: auth.userNames() }
   if (request.auth_role_list) return { kind: 'names', names: auth.roleNames() }
@@ -59,7 +63,9 @@ export function applyAuth(
   return doneResult
 }
 
-/** Users may ask about themselves and about the roles they have. */
+/**
+ * Gets a user or a role. Users without the root role may get only themselves and their own roles.
+ */
 function getUserOrRole(
   auth: AuthStore,
   { auth_user_get: user, auth_role_get: role }: InternalRaftRequest,
@@ -114,12 +120,18 @@ function roleMutation(auth: AuthStore, request: InternalRaftRequest): AuthMutati
   return undefined
 }
 
-/** A permission outlives the entry that its bytes stand in. */
+/**
+ * Copies a permission's bytes, because the permission outlives the log entry that they are views
+ * of.
+ */
 function copyPermission({ permType, key, range_end }: Permission): Permission {
   return { permType, key: Buffer.from(key), range_end: Buffer.from(range_end) }
 }
 
-/** An etcd before 3.5 logs the password itself; each of its members makes its own hash of it. */
+/**
+ * Returns the password hash to store. etcd before 3.5 logs the plaintext password, and each member
+ * hashes it separately.
+ */
 function passwordHashToStore(
   { passwords }: AuthStore,
   { password, hashedPassword }: { password: string; hashedPassword: string },

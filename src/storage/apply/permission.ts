@@ -1,8 +1,9 @@
-// permission.ts: what a user must be allowed for a request to happen, key by key. A transaction is
-// looked at as a whole before anything of it runs, both branches of it, whichever will be taken.
+// This module checks that a user has the permissions that a request needs, key by key. A
+// transaction is checked as a whole before any of it runs, including both branches, regardless of
+// which one will be taken.
 //
-//     read    ranges, compares, watches; what prev_kv shows
-//     write   puts, deletes; every key of a lease, for whoever puts with it or revokes it
+//     read    ranges, compares, watches, and the keys whose prev_kv is requested
+//     write   puts and deletes; every key of a lease, to put with that lease or to revoke it
 import type { InternalRaftRequest } from '../../protocol/etcd/gen/raft_internal.js'
 import type {
   DeleteRangeRequest,
@@ -19,7 +20,7 @@ interface PermissionDeps {
   lessor: Lessor
 }
 
-/** A request as clients write it; an end of no bytes is a single key. */
+/** The key range of a request. An empty `range_end` means a single key. */
 interface RequestKeyRange {
   key: Buffer
   range_end: Buffer
@@ -27,7 +28,10 @@ interface RequestKeyRange {
 
 const singleKeyEnd = Buffer.alloc(0)
 
-/** For requests that come out of the log. @throws EtcdError */
+/**
+ * Checks the permissions for a request that is being applied from the Raft log.
+ * @throws EtcdError if access is denied.
+ */
 export function checkRequestPermissions(
   deps: PermissionDeps,
   request: InternalRaftRequest,
@@ -40,7 +44,10 @@ export function checkRequestPermissions(
   if (request.lease_revoke) checkLease(deps, BigInt(request.lease_revoke.ID), 'write', identity)
 }
 
-/** @throws EtcdError */
+/**
+ * Checks read access to a key range.
+ * @throws EtcdError if access is denied.
+ */
 export function checkRead(
   { auth }: PermissionDeps,
   range: RequestKeyRange,
@@ -49,7 +56,10 @@ export function checkRead(
   auth.checkAccess(identity, 'read', { key: range.key, end: range.range_end })
 }
 
-/** @throws EtcdError */
+/**
+ * Checks the compares of a transaction and the operations in both of its branches.
+ * @throws EtcdError if access is denied.
+ */
 export function checkTxn(
   deps: PermissionDeps,
   request: TxnRequest,
@@ -61,7 +71,10 @@ export function checkTxn(
   for (const op of request.failure) checkOperation(deps, op, identity)
 }
 
-/** Every key of the lease; whoever has the role root may do as they like. @throws EtcdError */
+/**
+ * Checks access to every key that is attached to a lease. Users with the root role always pass.
+ * @throws EtcdError if access is denied.
+ */
 export function checkLease(
   { auth, lessor }: PermissionDeps,
   id: bigint,
@@ -81,7 +94,7 @@ function checkOperation(deps: PermissionDeps, op: RequestOp, identity: Identity 
   if (op.request_txn) checkTxn(deps, op.request_txn, identity)
 }
 
-/** Who cannot revoke a lease must not tie keys of others to it. */
+/** Checks a put. A user who may not revoke a lease may not attach keys to it either. */
 function checkPut(deps: PermissionDeps, request: PutRequest, identity: Identity | undefined): void {
   const range = { key: request.key, end: singleKeyEnd }
   deps.auth.checkAccess(identity, 'write', range)

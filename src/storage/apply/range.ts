@@ -1,5 +1,5 @@
-// range.ts: a RangeRequest, checked and put to the store. What is fetched of it, and in which order
-// it comes, is the business of mvcc/range-order.ts.
+// This module validates a `RangeRequest` and executes it against the store. `fetchLimit` and
+// `filterSortAndLimit` determine how many keys are fetched and in which order they are returned.
 import type { RangeRequest } from '../../protocol/etcd/gen/rpc.js'
 import {
   RangeRequest_SortOrder as Order,
@@ -10,7 +10,7 @@ import type { StoredRecord } from '../mvcc/key-index.js'
 import type { RangeReadOptions } from '../mvcc/range.js'
 import { fetchLimit, filterSortAndLimit } from '../mvcc/range-order.js'
 
-/** What a range reads from: the store, or a write transaction that sees its own writes. */
+/** What a range is read from: either the store, or a write transaction that sees its own writes. */
 export interface RangeReader {
   range(
     key: Buffer,
@@ -21,14 +21,14 @@ export interface RangeReader {
 
 export interface RangeResult {
   items: StoredRecord[]
-  /** Matching pairs were cut off by the limit. */
+  /** True if the limit cut off some of the matching key-values. */
   more: boolean
-  /** Pairs in the interval at that revision, whatever limit and filters say. */
+  /** The number of keys in the range at that revision, regardless of the limit and the filters. */
   count: number
 }
 
 /**
- * Refuses a request that no store could answer.
+ * Rejects a request that is invalid regardless of the store's contents.
  * @throws EtcdError emptyKey, invalidSortOption
  */
 export function checkRange(request: RangeRequest): void {
@@ -40,7 +40,10 @@ export function checkRange(request: RangeRequest): void {
   }
 }
 
-/** @throws EtcdError compacted, futureRevision */
+/**
+ * Reads the range, then applies the request's filters, sort order and limit.
+ * @throws EtcdError compacted, futureRevision
+ */
 export function executeRange(reader: RangeReader, request: RangeRequest): RangeResult {
   const { items, count } = reader.range(request.key, normalizeRangeEnd(request.range_end), {
     revision: Number(request.revision),
@@ -52,7 +55,7 @@ export function executeRange(reader: RangeReader, request: RangeRequest): RangeR
   return { items: resultItems, more, count }
 }
 
-/** An absent and an empty end are the same: a single key. */
+/** Converts an empty `range_end`, which means a single key, to undefined. */
 export function normalizeRangeEnd(end: Buffer): Buffer | undefined {
   return end.length === 0 ? undefined : end
 }

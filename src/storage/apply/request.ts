@@ -1,6 +1,6 @@
-// request.ts: what a request that comes out of the log does to keys, leases, users and alarms.
-// Deterministic: the same requests give the same state on every member, whatever its clock, and for
-// whoever reads the log of a stopped one. What is refused changes nothing.
+// This module applies a committed request to the keys, leases, users and alarms. It is
+// deterministic: the same requests produce the same state on every member, regardless of its clock,
+// and in tools that replay the log of a stopped member. A rejected request changes nothing.
 import type {
   InternalRaftRequest,
   LeaseCheckpointRequest,
@@ -25,7 +25,7 @@ import {
   type TxnResult,
 } from './txn.js'
 
-/** `revision`: of the store, afterwards. */
+/** The result of applying a request. `revision` is the store's revision afterward. */
 export type ApplyResult =
   | { kind: 'operation'; revision: number; result: OpResult }
   | { kind: 'txn'; revision: number; result: TxnResult }
@@ -35,9 +35,10 @@ export type ApplyResult =
   | (AuthResult & { revision: number })
 
 /**
- * Undefined: it is about something else. `index` is that of the entry. As in etcd, alarms refuse
- * first: CORRUPT, then NOSPACE; then permissions, then the store.
- * @throws EtcdError
+ * Applies the request from the log entry at `index`. Returns undefined for a kind of request that
+ * this module does not handle. As in etcd, the checks run in this order: the CORRUPT alarm, the
+ * NOSPACE alarm, permissions, and then the store's own checks.
+ * @throws EtcdError if the request is rejected.
  */
 export function applyRequest(
   state: AppliedState,
@@ -57,7 +58,8 @@ export function applyRequest(
   }
   if (request.lease_grant) return applyLeaseGrant(state, request.lease_grant)
   if (request.lease_revoke) {
-    // All keys of the lease go in one transaction, in key order: one revision.
+    // All keys of the lease are deleted in key order in one transaction, so they share one
+    // revision.
     state.lessor.revoke(BigInt(request.lease_revoke.ID))
     return doneResult(state)
   }
@@ -94,7 +96,10 @@ function applyTxn(state: AppliedState, request: rpc.TxnRequest): ApplyResult {
   return { kind: 'txn', revision: store.revision, result }
 }
 
-/** A key belongs to the lease of its latest put. Without leases there is nothing to tell. */
+/**
+ * Commits the transaction and attaches each changed key to the lease of its latest put. The second
+ * step is skipped if there are no leases.
+ */
 function commitTxn({ lessor }: AppliedState, txn: WriteTxn): void {
   const changes = txn.end()
   if (lessor.size === 0) return
@@ -110,7 +115,10 @@ function applyLeaseGrant(
   return { kind: 'leaseGrant', revision: store.revision, id, ttlSeconds }
 }
 
-/** As etcd: those before one that is gone are taken. */
+/**
+ * Applies lease checkpoints in order. As in etcd, a missing lease fails the request, but the
+ * checkpoints before it remain applied.
+ */
 function applyLeaseCheckpoints(
   state: AppliedState,
   { checkpoints }: LeaseCheckpointRequest,
@@ -144,7 +152,10 @@ function checkAlarms(alarms: Alarms, request: InternalRaftRequest): void {
   }
 }
 
-/** Undefined: whoever it was had not logged in. */
+/**
+ * Returns the identity of the user who proposed the request, or undefined if the request was not
+ * authenticated.
+ */
 function proposerIdentity({ header }: InternalRaftRequest): Identity | undefined {
   const revision = Number(header?.auth_revision ?? 0)
   return revision === 0 ? undefined : { user: header?.username ?? '', revision }

@@ -1,18 +1,23 @@
-// restore.ts: the users, leases and alarms that a database has, put in the place of those that are
-// there. Keys may be millions: whoever restores them knows which ones are needed.
+// This module restores the users, roles, leases and alarms from a database, replacing the current
+// ones. Keys are restored separately by the caller, because there can be millions and the caller
+// may need only some of them.
 import type { Database } from '../bbolt/reader.js'
 import { CorruptionError } from '../errors.js'
 import * as schema from '../schema.js'
 import type { AppliedState } from './state.js'
 
-/** @throws CorruptionError naming the item that does not decode */
+/**
+ * Restores the auth state, the leases and the alarms.
+ * @throws CorruptionError with the location of an item that cannot be decoded.
+ */
 export async function restoreNonKeyState(
   database: Database,
   { auth, lessor, alarms }: AppliedState,
 ): Promise<void> {
   const enabled = await database.get('auth', schema.authKey.enabled)
   const revision = await database.get('auth', schema.authKey.revision)
-  // What is decoded shares bytes with what it was decoded from, and the reader uses those again.
+  // Copy the values before decoding them, because decoded messages share their input's memory,
+  // which the reader may reuse.
   auth.restore({
     enabled: enabled && schema.decodeFlag(enabled),
     revision: revision === undefined ? 0 : (schema.decodeUint64(revision) ?? 0),
@@ -27,7 +32,7 @@ export async function restoreNonKeyState(
   alarms.restore(await decodeBucket(database, 'alarm', ({ key }) => schema.decodeAlarm(key)))
 }
 
-/** To be called when keys have been restored. */
+/** Attaches the store's keys to their leases. Call it after the keys have been restored. */
 export function attachKeysToLeases({
   store,
   lessor,
@@ -35,7 +40,10 @@ export function attachKeysToLeases({
   for (const { key, lease } of store.leasedKeys()) lessor.attach(lease, key)
 }
 
-/** Everything of a small bucket. @throws CorruptionError naming the item that does not decode */
+/**
+ * Decodes every item of a small bucket.
+ * @throws CorruptionError with the location of an item that cannot be decoded.
+ */
 export async function decodeBucket<T>(
   database: Database,
   bucket: schema.BucketName,

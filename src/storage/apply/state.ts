@@ -1,6 +1,7 @@
-// state.ts: what requests out of the log change: keys, leases, users and alarms, and how these know
-// each other. A member holds all of them; whoever reads the directory of a stopped one holds as
-// much as the requests at the end of its log are about.
+// This module defines and wires together the replicated state machine that committed requests
+// modify: keys, leases, users and alarms. A running member holds all of this state. A tool that
+// reads a stopped member's data directory holds only the part that the requests at the end of its
+// log affect.
 import type { PasswordHasher } from '../auth/password.js'
 import { AuthStore } from '../auth/store.js'
 import type { TokenProvider } from '../auth/token.js'
@@ -20,7 +21,7 @@ interface AppliedStateDeps extends Pick<LessorOptions, 'clock' | 'minTtlSeconds'
   passwords: PasswordHasher
 }
 
-/** Nothing has been applied yet. */
+/** Creates an empty state, to which no request has been applied. */
 export function createAppliedState({
   clock,
   minTtlSeconds,
@@ -32,7 +33,10 @@ export function createAppliedState({
   return { store, lessor, auth: new AuthStore(authDeps), alarms: new Alarms() }
 }
 
-/** One transaction, so that all keys of a lease go at one revision. */
+/**
+ * Deletes the keys in one transaction, so that all keys of a lease are deleted at the same
+ * revision.
+ */
 function deleteInOneTxn(store: Store, keys: readonly Buffer[]): void {
   const txn = store.begin()
   for (const key of keys) txn.deleteRange(key, undefined)

@@ -1,6 +1,7 @@
-// txn.ts: what a TxnRequest does to the store. Three steps, each for the whole transaction before
-// the next begins: choosePath() evaluates every compare, nested ones too, against the state before;
-// checkPath() makes sure that all chosen operations can run; executePath() runs them.
+// This module executes a `TxnRequest` against the store in three phases, each of which covers the
+// whole transaction before the next one starts. `choosePath` evaluates every compare, including
+// nested ones, against the state before the transaction. `checkPath` verifies that all chosen
+// operations can succeed. `executePath` runs them.
 import * as rpc from '../../protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import type { StoredRecord } from '../mvcc/key-index.js'
@@ -9,7 +10,7 @@ import { executeRange, normalizeRangeEnd, type RangeReader, type RangeResult } f
 
 const { Compare_CompareResult: Result, Compare_CompareTarget: Target } = rpc
 
-/** What one executed operation gives; the tree has the shape of the TxnResponse. */
+/** The result of one operation. Nested results have the same structure as the `TxnResponse`. */
 export type OpResult =
   | { kind: 'range'; request: rpc.RangeRequest; revision: number; result: RangeResult }
   | { kind: 'put'; revision: number; prev: StoredRecord | undefined }
@@ -21,26 +22,37 @@ export interface TxnResult {
   responses: OpResult[]
 }
 
-/** The branches chosen by the compares: one for each transaction, outer before inner. */
+/**
+ * The branches that the compares selected, for a transaction and for the transactions nested in it.
+ */
 export interface TxnPath {
   succeeded: boolean
-  /** The paths of nested transactions, by operation; undefined: there are none, as mostly. */
+  /**
+   * The paths of nested transactions, indexed by operation, or undefined in the common case that
+   * there are none.
+   */
   nested: (TxnPath | undefined)[] | undefined
 }
 
-/** What operations need to know besides the store. */
+/** The lease lookup that is needed to validate puts. */
 export interface LeaseLookup {
   has(id: bigint): boolean
 }
 
-/** No operation of either branch writes, and none is a transaction. */
+/**
+ * Returns whether both branches contain only range operations, with no writes or nested
+ * transactions.
+ */
 export function isReadOnly(request: rpc.TxnRequest): boolean {
   const areAllRanges = (ops: readonly rpc.RequestOp[]) =>
     ops.every((op) => op.request_range !== undefined)
   return areAllRanges(request.success) && areAllRanges(request.failure)
 }
 
-/** Every range may be answered locally; true of a transaction without operations. */
+/**
+ * Returns whether every range operation is serializable and can therefore be served locally. This
+ * is true for a transaction without operations.
+ */
 export function isSerializable(request: rpc.TxnRequest): boolean {
   const areAllSerializable = (ops: readonly rpc.RequestOp[]) =>
     ops.every((op) => op.request_range === undefined || op.request_range.serializable)
@@ -56,9 +68,9 @@ export function choosePath(reader: RangeReader, request: rpc.TxnRequest): TxnPat
 }
 
 /**
- * Checks the operations that will run against the state; nothing has run yet. As in etcd all puts
- * come before all ranges, so that of several errors the same one is reported.
- * @throws EtcdError
+ * Checks that the chosen operations can succeed, before any of them runs. As in etcd, all puts are
+ * checked before all ranges, so that the same error is reported when there are several.
+ * @throws EtcdError if an operation would fail.
  */
 export function checkPath(
   reader: RangeReader & { revision: number; compactRevision: number },
@@ -75,7 +87,10 @@ export function checkPath(
   for (const { request_range: range } of ops) if (range) checkRevision(reader, range)
 }
 
-/** All operations on the path, those of nested transactions in the place of the transaction. */
+/**
+ * Returns all operations on the path, with each nested transaction replaced by its chosen
+ * operations.
+ */
 function chosenOps(request: rpc.TxnRequest, path: TxnPath): readonly rpc.RequestOp[] {
   const ops = path.succeeded ? request.success : request.failure
   if (path.nested === undefined) return ops
@@ -85,7 +100,10 @@ function chosenOps(request: rpc.TxnRequest, path: TxnPath): readonly rpc.Request
   })
 }
 
-/** Runs a checked path in order. A range after a put of the same transaction sees it. */
+/**
+ * Executes the operations of a checked path in order. A range sees the earlier writes of the same
+ * transaction.
+ */
 export function executePath(txn: WriteTxn, request: rpc.TxnRequest, path: TxnPath): TxnResult {
   const ops = path.succeeded ? request.success : request.failure
   const responses = ops.map((op, index): OpResult => {
@@ -99,7 +117,7 @@ export function executePath(txn: WriteTxn, request: rpc.TxnRequest, path: TxnPat
   return { succeeded: path.succeeded, responses }
 }
 
-/** Runs a read-only transaction on the store itself. */
+/** Executes a read-only transaction directly on the store, without a write transaction. */
 export function executeReads(
   reader: RangeReader & { revision: number },
   request: rpc.TxnRequest,
@@ -114,7 +132,7 @@ export function executeReads(
 }
 
 /**
- * A put that is a transaction of its own. etcd looks for the lease first here, and last in a
+ * Checks a standalone put. etcd checks the lease first for such a put, but last for a put within a
  * transaction.
  * @throws EtcdError leaseNotFound, keyNotFound
  */
@@ -128,7 +146,9 @@ function checkLease(request: rpc.PutRequest, leases: LeaseLookup): void {
   if (lease !== 0n && !leases.has(lease)) throw new EtcdError('leaseNotFound')
 }
 
-/** ignore_value and ignore_lease keep what the key has; the key must exist then. */
+/**
+ * `ignore_value` and `ignore_lease` keep the key's current value or lease, so the key must exist.
+ */
 function checkIgnoreFlags(reader: RangeReader, request: rpc.PutRequest): void {
   if (!request.ignore_value && !request.ignore_lease) return
   if (currentRecord(reader, request.key) === undefined) throw new EtcdError('keyNotFound')
@@ -165,7 +185,10 @@ function currentRecord(reader: RangeReader, key: Buffer): StoredRecord | undefin
   return reader.range(key, undefined, {}).items[0]
 }
 
-/** Unlike a plain range, a negative revision below the compact revision is an error here. */
+/**
+ * Checks the revision of a range within a transaction. Unlike in a standalone range, a negative
+ * revision below the compact revision is an error.
+ */
 function checkRevision(
   store: { revision: number; compactRevision: number },
   request: rpc.RangeRequest,
@@ -176,7 +199,10 @@ function checkRevision(
   if (revision < store.compactRevision) throw new EtcdError('compacted')
 }
 
-/** A compare holds when it holds for every key of its interval; no key counts as an absent key. */
+/**
+ * Returns whether the compare holds for every key in its range. A range without keys is evaluated
+ * as one absent key.
+ */
 function evaluateCompare(reader: RangeReader, compare: rpc.Compare): boolean {
   const { items } = reader.range(compare.key, normalizeRangeEnd(compare.range_end), {})
   if (items.length > 0) return items.every((item) => evaluateCompareFor(item, compare))
@@ -209,7 +235,10 @@ function evaluateCompareFor(item: CompareFields, compare: rpc.Compare): boolean 
   }
 }
 
-/** Below, at or above 0, as the item's side is smaller, equal or greater. */
+/**
+ * Returns a negative number, zero or a positive number if the item's field is less than, equal to
+ * or greater than the compare's operand.
+ */
 function compareTarget(item: CompareFields, compare: rpc.Compare): number {
   switch (compare.target) {
     case Target.VERSION:

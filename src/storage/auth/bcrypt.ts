@@ -1,22 +1,26 @@
-// bcrypt.ts: bcrypt, the password hash that etcd stores ("A Future-Adaptable Password Scheme",
-// Provos and Mazières, 1999): Blowfish, with a key schedule that is made expensive on purpose.
+// This module implements bcrypt, the password hash that etcd stores ("A Future-Adaptable Password
+// Scheme", Provos and Mazières, 1999). It is Blowfish with a deliberately expensive key schedule.
 //
 //     $2a$10$N9qo8uLOickgx2ZMRZoMye IjZAgcfl7p92ldGxad68LJZdL17lhWy
 //      |   |  salt, 16 bytes         digest, 23 bytes
 //      |   cost: 2^10 rounds
-//      version; all that are in use mean the same for passwords up to 72 bytes
+//      version; all versions in use are equivalent for passwords of up to 72 bytes
 //
-// One hash takes tens of milliseconds, which a server cannot spend in one piece. So the work is a
-// generator that stops every millisecond or so: whoever runs it decides what else gets a turn.
+// One hash takes tens of milliseconds, which is too long to block a server's event loop. The
+// computation is therefore a generator that yields about every millisecond, so that the caller can
+// run other work in between.
 
 export const costMin = 4
 export const costMax = 31
-/** Bytes of a password that count; the NUL behind it is one of them when there is room. */
+/**
+ * The number of password bytes that bcrypt uses. For a shorter password, they include the
+ * terminating NUL.
+ */
 export const passwordBytesMax = 72
 export const saltBytes = 16
 
 const digestBytes = 23
-/** Both about a millisecond. */
+/** Both step sizes amount to about a millisecond of work. */
 const roundsPerStep = 16
 const termsPerStep = 512n
 const pArrayWords = 18
@@ -28,7 +32,10 @@ export interface BcryptHash {
   digest: Buffer
 }
 
-/** The digest of a password, in steps. `cost` from costMin to costMax. */
+/**
+ * Computes the digest of a password, yielding periodically. `cost` must be between `costMin` and
+ * `costMax`.
+ */
 export function* bcryptSteps(
   password: Uint8Array,
   { cost, salt }: Omit<BcryptHash, 'digest'>,
@@ -46,7 +53,7 @@ export function* bcryptSteps(
   return cipher.digest()
 }
 
-/** As etcd writes it, and reads it again. */
+/** Formats a hash in the `$2a$` form that etcd writes and reads. */
 export function formatHash({ cost, salt, digest }: BcryptHash): string {
   return `$2a$${String(cost).padStart(2, '0')}$${encodeBcryptBase64(salt)}${encodeBcryptBase64(digest)}`
 }
@@ -77,7 +84,7 @@ class Blowfish {
     this.#s = s.slice()
   }
 
-  /** Mixes a key of 18 words into the state, and a salt of 4 words that repeats. */
+  /** Mixes an 18-word key and a repeating 4-word salt into the cipher state. */
   expand(key: Int32Array, salt: Int32Array): void {
     const p = this.#p
     for (let i = 0; i < pArrayWords; i++) p[i] = wordAt(p, i) ^ wordAt(key, i)
@@ -87,7 +94,10 @@ class Blowfish {
     this.#refill(this.#s, salt, pArrayWords)
   }
 
-  /** What becomes of the three blocks of the magic text when they are encrypted 64 times. */
+  /**
+   * Returns the digest, which is the three blocks of the magic text after each has been encrypted
+   * 64 times.
+   */
   digest(): Buffer {
     const out = Buffer.alloc(magicWords.length * 4)
     for (let i = 0; i < magicWords.length; i += 2) {
@@ -100,7 +110,7 @@ class Blowfish {
     return out.subarray(0, digestBytes)
   }
 
-  /** Replaces two words after the other by the block that goes on being encrypted. */
+  /** Overwrites `target`, two words at a time, with successive encryptions of the running block. */
   #refill(target: Int32Array, salt: Int32Array, offset: number): void {
     for (let i = 0; i < target.length; i += 2) {
       this.#left ^= wordAt(salt, (offset + i) & 3)
@@ -111,7 +121,7 @@ class Blowfish {
     }
   }
 
-  /** One block, in sixteen rounds of which two are unrolled. */
+  /** Encrypts the running block in 16 rounds, two per loop iteration. */
   #encrypt(): void {
     const p = this.#p
     const s = this.#s
@@ -126,19 +136,20 @@ class Blowfish {
   }
 }
 
+/** Blowfish's round function F. */
 function roundFunction(s: Int32Array, word: number): number {
   const sum = wordAt(s, word >>> 24) + wordAt(s, 256 | ((word >>> 16) & 255))
   return ((sum ^ wordAt(s, 512 | ((word >>> 8) & 255))) + wordAt(s, 768 | (word & 255))) | 0
 }
 
-/** Every index here is in range by construction. */
+/** Reads an array element. Every index in this module is in bounds by construction. */
 function wordAt(array: Int32Array, index: number): number {
   return array[index] as number
 }
 
 const noSalt = new Int32Array(4)
 
-/** Big-endian words of bytes that repeat. */
+/** Returns `count` big-endian words, repeating `bytes` as often as necessary. */
 function toWords(bytes: Uint8Array, count: number): Int32Array {
   const buffer = Buffer.alloc(count * 4, bytes)
   return Int32Array.from({ length: count }, (_, index) => buffer.readInt32BE(index * 4))
@@ -153,7 +164,10 @@ interface BlowfishState {
 
 let cachedInitialState: BlowfishState | undefined
 
-/** P and S begin as the fraction of pi, all 1042 words of it: made on first use, then kept. */
+/**
+ * Returns the initial P-array and S-boxes, which are the first 1042 words of the fractional part of
+ * pi. They are computed on first use and then cached.
+ */
 function* initialState(): Generator<void, BlowfishState, void> {
   if (cachedInitialState !== undefined) return cachedInitialState
   const count = pArrayWords + sBoxWords
@@ -163,7 +177,10 @@ function* initialState(): Generator<void, BlowfishState, void> {
   return cachedInitialState
 }
 
-/** pi = 16 arctan 1/5 - 4 arctan 1/239 (Machin, 1706), in fixed point with bits to spare. */
+/**
+ * Computes the fractional part of pi in fixed point with guard bits, using Machin's formula (1706):
+ * pi = 16 arctan(1/5) - 4 arctan(1/239).
+ */
 function* piFraction(bits: number): Generator<void, bigint, void> {
   const guardBits = 64n
   const one = 1n << (BigInt(bits) + guardBits)
@@ -172,7 +189,7 @@ function* piFraction(bits: number): Generator<void, bigint, void> {
   return (pi - 3n * one) >> guardBits
 }
 
-/** 1/x - 1/3x³ + 1/5x⁵ - ... */
+/** Computes arctan(1/x) in fixed point, from the series 1/x - 1/(3x³) + 1/(5x⁵) - ... */
 function* arctanOfInverse(x: bigint, one: bigint): Generator<void, bigint, void> {
   let sum = 0n
   let power = one / x
@@ -184,7 +201,7 @@ function* arctanOfInverse(x: bigint, one: bigint): Generator<void, bigint, void>
   return sum
 }
 
-/** bcrypt's own base64: other digits, in another order, and no padding. */
+/** bcrypt has its own base64 variant, with different digits in a different order and no padding. */
 const bcryptAlphabet = './ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789'
 const standardAlphabet = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/'
 

@@ -1,25 +1,27 @@
-// jwt.ts: tokens that any member can check by a key, without having seen the login (RFC 7519).
+// This module implements JWT auth tokens (RFC 7519). Any member that has the key can verify such a
+// token without having applied the login.
 //
 //     header.claims.signature     each base64url; claims {"username", "revision", "exp"}
 //
-// A token is bound to the auth revision at its login: after any change of users or roles it is too
-// old for a request that names keys, and the client logs in again.
+// A token is bound to the auth revision at the time of login. After any change to users or roles,
+// requests that access keys are rejected because the token's revision is old, and the client logs
+// in again.
 import * as crypto from 'node:crypto'
 import type { Clock } from '../../platform/clock.js'
 import { type Identity, type Login, TokenError, type TokenProvider } from './token.js'
 
 export interface JwtOptions {
-  /** RS256, PS384, ES512, HS256, EdDSA and so on. */
+  /** The JWT algorithm, such as RS256, PS384, ES512, HS256 or EdDSA. */
   signMethod: string
-  /** PEM, or the secret of an HS method. */
+  /** The private key in PEM format, or the secret for an HS algorithm. */
   privateKey?: Buffer
-  /** PEM. Alone it can check tokens, not make them. */
+  /** The public key in PEM format. Without a private key, tokens can be verified but not issued. */
   publicKey?: Buffer
   ttlMs: number
 }
 
 interface Signer {
-  /** Undefined: only checks. */
+  /** Signs data. It is undefined if the signer can only verify. */
   sign: ((data: Buffer) => Buffer) | undefined
   verify(data: Buffer, signature: Buffer): boolean
 }
@@ -30,7 +32,10 @@ export class JwtTokens implements TokenProvider {
   readonly #ttlMs: number
   readonly #signer: Signer
 
-  /** @throws TokenError on a method or keys that do not work */
+  /**
+   * Creates the token provider.
+   * @throws TokenError if the signing method or the keys are invalid.
+   */
   constructor(options: JwtOptions, clock: Pick<Clock, 'wall'>) {
     this.#clock = clock
     this.#method = options.signMethod
@@ -72,7 +77,7 @@ export class JwtTokens implements TokenProvider {
     ) {
       return undefined
     }
-    // The method is ours to choose: one that the token brings along may be none at all.
+    // Accept only the configured algorithm. The token's own `alg` is untrusted and could be "none".
     if (decodeJsonSegment(header)?.alg !== this.#method) return undefined
     const signatureBytes = Buffer.from(signature, 'base64url')
     if (!this.#signer.verify(Buffer.from(`${header}.${claims}`), signatureBytes)) return undefined
@@ -105,11 +110,11 @@ function decodeJsonSegment(part: string): Record<string, unknown> | undefined {
     const value: unknown = JSON.parse(Buffer.from(part, 'base64url').toString())
     return typeof value === 'object' && value !== null ? { ...value } : undefined
   } catch {
-    return undefined // not JSON, so not a part of a token
+    return undefined // Text that is not JSON cannot be part of a valid token.
   }
 }
 
-/** Curves of the ES methods, as node names them. */
+/** The elliptic curves of the ES algorithms, by their Node.js names. */
 const curves: Readonly<Record<string, string>> = {
   ES256: 'prime256v1',
   ES384: 'secp384r1',
@@ -160,7 +165,7 @@ interface KeyAlgorithm {
   type: string
   hash: string | null
   signOptions?: SignatureOptions
-  /** As signing when absent. */
+  /** The options for verification. They default to `signOptions`. */
   verifyOptions?: SignatureOptions
 }
 

@@ -1,8 +1,9 @@
-// password.ts: makes and checks hashes of passwords beside everything else that a server does.
-// One hash is worked on at a time, a millisecond of it in a turn of the event loop, so that neither
-// a login nor a thousand of them hold up anybody but each other.
+// `PasswordHasher` creates and verifies bcrypt hashes without blocking the server. It computes one
+// hash at a time, for about a millisecond per turn of the event loop, so even a thousand concurrent
+// logins delay only each other.
 import { timingSafeEqual } from 'node:crypto'
-// Not the global one: a test that stops time must not stop logins.
+// This is imported instead of using the global timer, so that logins keep working in tests that use
+// fake timers.
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import type { Random } from '../../platform/random.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
@@ -17,13 +18,16 @@ import {
   saltBytes,
 } from './bcrypt.js'
 
-/** As etcd; also in the place of one that bcrypt does not know. */
+/** etcd's default bcrypt cost. It also replaces a cost that is outside bcrypt's valid range. */
 export const defaultCost = 10
 
-/** Hashes that may wait: about a minute and a half of work at the default cost. */
+/**
+ * The maximum number of queued hashes, which is about a minute and a half of work at the default
+ * cost.
+ */
 const queuedHashesMax = 1_000
 
-/** A password that cannot be hashed as a whole. */
+/** Reports a password that is too long for bcrypt to hash in full. */
 export class PasswordError extends Error {
   constructor(message: string) {
     super(message)
@@ -37,13 +41,17 @@ export class PasswordHasher {
   #queuedCount = 0
   #queueTail: Promise<unknown> = Promise.resolve()
 
-  /** `cost`: each step doubles the work of a guess. */
+  /** `cost` is the bcrypt cost. Each increment doubles the work needed to guess a password. */
   constructor(cost: number, random: Random) {
     this.#cost = cost >= costMin && cost <= costMax ? cost : defaultCost
     this.#random = random
   }
 
-  /** @throws PasswordError when it is too long, EtcdError tooManyRequests */
+  /**
+   * Hashes a password with a random salt.
+   * @throws PasswordError if the password is too long.
+   * @throws EtcdError tooManyRequests if too many hashes are queued.
+   */
   async hash(password: string): Promise<string> {
     const bytes = Buffer.from(password)
     if (bytes.length > passwordBytesMax) {
@@ -53,7 +61,10 @@ export class PasswordHasher {
     return formatHash({ ...params, digest: await this.#enqueue(() => bcryptSteps(bytes, params)) })
   }
 
-  /** False also for a hash that no password has. @throws EtcdError tooManyRequests */
+  /**
+   * Returns whether `password` matches `hash`. A malformed hash matches no password.
+   * @throws EtcdError tooManyRequests if too many hashes are queued.
+   */
   async matches(password: string, hash: string): Promise<boolean> {
     const expected = parseHash(hash)
     if (expected === undefined) return false
@@ -61,7 +72,7 @@ export class PasswordHasher {
     return timingSafeEqual(digest, expected.digest)
   }
 
-  /** In one piece, for the application of old log entries, which cannot wait. */
+  /** Hashes a password synchronously. This is for applying old log entries, which cannot wait. */
   hashSync(password: string): string {
     const params = this.#newHashParams()
     const steps = bcryptSteps(Buffer.from(password), params)
@@ -82,7 +93,8 @@ export class PasswordHasher {
     const result = this.#queueTail
       .then(() => runSteps(createSteps()))
       .finally(() => this.#queuedCount--)
-    this.#queueTail = result.catch(() => {}) // whoever asked is told
+    // The caller receives any error through the returned promise.
+    this.#queueTail = result.catch(() => {}) 
     return result
   }
 }

@@ -1,26 +1,27 @@
-// permission-range.ts: which keys a user may read and write: the union of what its roles grant.
+// This module computes which keys a user may read and write, as the union of the ranges that the
+// user's roles grant.
 //
-//     granted     [a, c)  [c, f)  [p]        p alone is [p, p\0)
-//     kept as     [a, f)  [p, p\0)           intervals that touch or overlap are one
+//     granted     [a, c)  [c, f)  [p]        the single key p is the interval [p, p\0)
+//     stored as   [a, f)  [p, p\0)           adjacent or overlapping intervals are merged
 //
-// An interval is permitted when one of these covers it: [b, e) is, [e, g) is not. Keys are latin1
-// strings, which compare like bytes.
+// A range is permitted if one merged interval covers it: in the example, [b, e) is permitted and
+// [e, g) is not. Keys are Latin-1 strings, which compare in byte order.
 import { type Permission, Permission_Type as Type } from '../../protocol/etcd/gen/auth.js'
 
 export type Access = 'read' | 'write'
 
 interface Interval {
   readonly begin: string
-  /** Exclusive. */
+  /** The exclusive end of the interval. */
   readonly end: string
 }
 
-/** Above every key: no latin1 character is as great. */
+/** A range end that is greater than every key, because its character is outside Latin-1. */
 const openEnd = '\u0100'
 
 export class PermittedKeys {
   readonly #intervals: readonly Interval[]
-  /** The same by ascending begin, without overlaps. */
+  /** The granted intervals, merged and sorted by `begin`. */
   readonly #union: readonly Interval[]
 
   constructor(intervals: readonly Interval[]) {
@@ -28,7 +29,10 @@ export class PermittedKeys {
     this.#union = mergeIntervals(intervals)
   }
 
-  /** An empty `end` asks for a single key; one NUL byte for everything from `key` on. */
+  /**
+   * Returns whether the range [key, end) is permitted. An empty `end` means a single key, and a
+   * single NUL byte means all keys from `key` on.
+   */
   covers(key: Buffer, end: Buffer): boolean {
     const range = toInterval(key, end)
     if (range.begin >= range.end) return this.#coversEmptyRange(range)
@@ -36,12 +40,16 @@ export class PermittedKeys {
     return candidate !== undefined && range.end <= candidate.end
   }
 
-  /** A range whose end comes before its begin has no keys; etcd asks one grant to hold both. */
+  /**
+   * Checks a range that contains no keys because its end is not after its start. etcd requires a
+   * single granted interval to contain both bounds.
+   */
   #coversEmptyRange({ begin, end }: Interval): boolean {
     return this.#intervals.some((grant) => grant.begin < end && begin < grant.end)
   }
 }
 
+/** Builds the readable and the writable key sets from a list of permissions. */
 export function buildPermittedKeys(
   permissions: readonly Permission[],
 ): Readonly<Record<Access, PermittedKeys>> {
@@ -56,7 +64,9 @@ export function buildPermittedKeys(
   return { read: keysForType(Type.READ), write: keysForType(Type.WRITE) }
 }
 
-/** Whether a role may be given these keys: at least one, however many. */
+/**
+ * Returns whether the range may be granted to a role. It must contain at least one possible key.
+ */
 export function isGrantable(key: Buffer, end: Buffer): boolean {
   if (key.length === 0) return false
   return end.length === 0 || isOpenEnd(end) || Buffer.compare(key, end) < 0
@@ -83,7 +93,9 @@ function mergeIntervals(intervals: readonly Interval[]): Interval[] {
   return result
 }
 
-/** Of intervals by ascending begin. */
+/**
+ * Returns the last interval that begins at or before `key`. `intervals` must be sorted by `begin`.
+ */
 function lastAtOrBefore(intervals: readonly Interval[], key: string): Interval | undefined {
   let low = 0
   let high = intervals.length

@@ -1,9 +1,9 @@
-// store.ts: users, roles and what roles may touch. Changes come out of the log, in its order, so
-// every member has the same users at the same index; each effective change raises the auth
-// revision by one, and a request that was let in under an older one is refused.
+// `AuthStore` holds the users, the roles and their permissions. Changes are applied in Raft log
+// order, so every member has the same state at the same index. Each effective change increments the
+// auth revision, and a request that was authenticated at an older revision is rejected.
 //
-// Until it is enabled, all of this is kept but nobody is asked for anything. Enabled, a user named
-// root with the role root exists at all times: whoever holds that role may do everything.
+// While authentication is disabled, the data is kept but no permissions are checked. While it is
+// enabled, a user named root with the root role always exists. The root role permits everything.
 import {
   type Permission,
   Permission_Type as PermissionType,
@@ -22,16 +22,16 @@ import type { Identity, Login, TokenProvider } from './token.js'
 
 const root = 'root'
 
-/** What the role root grants, though no role record says so. */
+/** The permission that the root role grants implicitly, without any role record. */
 const rootPermission: Permission = {
   permType: PermissionType.READWRITE,
   key: Buffer.alloc(0),
   range_end: Buffer.alloc(1),
 }
 
-/** As the buckets hold it; roles by names that they refer to. */
+/** The auth state as it is stored in the buckets. Users refer to their roles by name. */
 export interface AuthRecords {
-  /** Undefined: authentication was never switched on. */
+  /** Whether authentication is enabled, or undefined if it has never been enabled. */
   enabled: boolean | undefined
   revision: number
   users: readonly User[]
@@ -40,9 +40,9 @@ export interface AuthRecords {
 
 interface NewUser {
   name: string
-  /** The bcrypt text; empty: no password fits. */
+  /** The bcrypt hash of the password. If it is empty, no password matches. */
   password: Buffer
-  /** May log in by the name in a certificate only. */
+  /** If true, the user can authenticate only by the common name of a client certificate. */
   noPassword: boolean
 }
 
@@ -57,12 +57,15 @@ export class AuthStore {
   readonly tokens: TokenProvider
   readonly passwords: PasswordHasher
   #enabled: boolean | undefined
-  /** 1 in a new store. */
+  /** The auth revision, which starts at 1. */
   revision = 1
   #expiredLoginsIndex = 0
   readonly #users = new Map<string, User>()
   readonly #roles = new Map<string, Role>()
-  /** What a user's roles add up to; made when it is asked for, and dropped by any change. */
+  /**
+   * Caches each user's combined permissions. Entries are built on demand, and any change clears the
+   * cache.
+   */
   readonly #permissionCache = new Map<string, Readonly<Record<Access, PermittedKeys>>>()
 
   constructor({ tokens, passwords }: { tokens: TokenProvider; passwords: PasswordHasher }) {
@@ -74,12 +77,12 @@ export class AuthStore {
     return this.#enabled === true
   }
 
-  /** For requests that the member itself makes. */
+  /** The identity for requests that the member itself makes. */
   get rootIdentity(): Identity | undefined {
     return this.isEnabled ? { user: root, revision: this.revision } : undefined
   }
 
-  /** Puts what the buckets hold in the place of everything. */
+  /** Replaces the whole state with the contents of the buckets. */
   restore({ enabled, revision, users, roles }: AuthRecords): void {
     this.#enabled = enabled
     this.revision = Math.max(revision, 1)
@@ -90,7 +93,7 @@ export class AuthStore {
     for (const role of roles) this.#roles.set(role.name.toString(), role)
   }
 
-  /** For the buckets, in the order of their names. */
+  /** Returns the state to store in the buckets, with users and roles sorted by name. */
   records(): AuthRecords {
     return {
       enabled: this.#enabled,
@@ -100,7 +103,10 @@ export class AuthStore {
     }
   }
 
-  /** @throws EtcdError rootUserNotExist, rootRoleNotExist */
+  /**
+   * Enables authentication.
+   * @throws EtcdError rootUserNotExist, rootRoleNotExist
+   */
   enable(): void {
     if (this.isEnabled) return
     const user = this.#users.get(root)
@@ -109,7 +115,7 @@ export class AuthStore {
     this.#enabled = true
   }
 
-  /** Tokens go with it. */
+  /** Disables authentication and invalidates the stored tokens. */
   disable(): void {
     if (!this.isEnabled) return
     this.#enabled = false
@@ -118,14 +124,17 @@ export class AuthStore {
   }
 
   /**
-   * The log up to this index is of a former life of the member, and its tokens ended with that: to
-   * come across their logins again must not give them new time.
+   * Marks the logins up to this log index as expired. They date from before the member restarted,
+   * which invalidated their tokens, so replaying them must not make the tokens valid again.
    */
   expireLoginsUpTo(index: number): void {
     this.#expiredLoginsIndex = index
   }
 
-  /** The password was checked by the member that proposed it. @throws EtcdError */
+  /**
+   * Applies a login. The member that proposed it has already verified the password.
+   * @throws EtcdError authNotEnabled, authFailed
+   */
   logIn(login: Omit<Login, 'revision'>): Login {
     if (!this.isEnabled) throw new EtcdError('authNotEnabled')
     const user = this.#users.get(login.user)
@@ -164,7 +173,10 @@ export class AuthStore {
     this.tokens.invalidateUser(name)
   }
 
-  /** A role that the user has already changes nothing. The role root needs no record. */
+  /**
+   * Grants a role to a user, and does nothing if the user already has it. The root role can be
+   * granted without having been created.
+   */
   grantRole(name: string, role: string): void {
     const user = this.requireUser(name)
     if (role !== root) this.#requireRole(role)
@@ -194,7 +206,7 @@ export class AuthStore {
     this.#putRole({ name: Buffer.from(name), keyPermission: [] })
   }
 
-  /** Users lose the role too. */
+  /** Deletes a role and revokes it from all users. */
   deleteRole(name: string): void {
     if (this.isEnabled && name === root) throw new EtcdError('invalidAuthMgmt')
     this.#requireRole(name)
@@ -206,13 +218,13 @@ export class AuthStore {
     this.#bumpRevision()
   }
 
-  /** Changes the type of a permission on the same keys, or adds one. */
+  /** Adds a permission, or changes the type of an existing permission for the same range. */
   grantPermission(name: string, permission: Permission | undefined): void {
     if (permission === undefined) throw new EtcdError('permissionNotGiven')
     const { key, range_end } = permission
     if (!isGrantable(key, range_end)) throw new EtcdError('invalidAuthMgmt')
     const role = this.#requireRole(name)
-    // Only the first permission that begins at the key is looked at, as in etcd.
+    // As in etcd, only the first permission that starts at this key is compared.
     const position = role.keyPermission.findIndex((grant) => Buffer.compare(grant.key, key) >= 0)
     const candidate = role.keyPermission[position]
     const isSameRange = candidate?.key.equals(key) && candidate.range_end.equals(range_end)
@@ -233,7 +245,10 @@ export class AuthStore {
     this.#putRole({ ...role, keyPermission })
   }
 
-  /** @throws EtcdError userEmpty, authOldRevision, permissionDenied */
+  /**
+   * Checks that `identity` has this kind of access to the key range.
+   * @throws EtcdError userEmpty, authOldRevision, permissionDenied
+   */
   checkAccess(identity: Identity | undefined, access: Access, { key, end }: KeyInterval): void {
     if (!this.isEnabled) return
     if (identity === undefined) throw new EtcdError('userEmpty')
@@ -248,7 +263,10 @@ export class AuthStore {
     }
   }
 
-  /** @throws EtcdError userEmpty, userNotFound, permissionDenied */
+  /**
+   * Checks that `identity` has the root role.
+   * @throws EtcdError userEmpty, userNotFound, permissionDenied
+   */
   checkRoot(identity: Identity | undefined): void {
     if (!this.isEnabled) return
     if (identity === undefined || identity.user === '') throw new EtcdError('userEmpty')
@@ -256,7 +274,10 @@ export class AuthStore {
       throw new EtcdError('permissionDenied')
   }
 
-  /** Everybody, while nobody is asked. */
+  /**
+   * Returns whether `identity` has the root role. It is always true while authentication is
+   * disabled.
+   */
   isRoot(identity: Identity | undefined): boolean {
     return !this.isEnabled || (identity !== undefined && this.hasRole(identity.user, root))
   }

@@ -1,47 +1,63 @@
-// token.ts: what a client shows instead of its password. Two kinds, chosen by --auth-token:
+// This module defines the interface for auth tokens, which a client presents instead of its
+// password, and implements simple tokens. --auth-token selects one of two kinds:
 //
-//     simple   gteFjsFZBjklslUe.42        16 letters, and the index of the entry that made it
-//     jwt      eyJhbGciOi...              signed, and bound to the auth revision (jwt.ts)
+//     simple   gteFjsFZBjklslUe.42        a prefix of 16 letters and the log index of the login
+//     jwt      eyJhbGciOi...              signed and bound to the auth revision (JwtTokens)
 //
-// Simple tokens are known to every member, because the entry in the log carries the letters. They
-// live in memory only, end some time after their last use, and do not survive a restart.
+// Every member can validate a simple token, because the login's log entry contains the prefix.
+// Simple tokens are kept only in memory, expire some time after their last use, and do not survive
+// a restart.
 import type { Clock } from '../../platform/clock.js'
 import type { Random } from '../../platform/random.js'
 
-/** Who asks, and how old what they know of users and roles is. */
+/**
+ * The authenticated user who makes a request, and the auth revision at which the user was
+ * authenticated.
+ */
 export interface Identity {
   readonly user: string
-  /** Auth revision that the permissions of this call go by. */
+  /** The auth revision against which the request's permissions are checked. */
   readonly revision: number
 }
 
-/** An authentication that came out of the log. */
+/** A login that has been applied from the Raft log. */
 export interface Login {
   readonly user: string
-  /** Chosen by the member that checked the password. */
+  /** The random part of a simple token, chosen by the member that verified the password. */
   readonly tokenPrefix: string
-  /** Of the entry in the log. */
+  /** The index of the login's log entry. */
   readonly index: number
   readonly revision: number
 }
 
 export interface TokenProvider {
-  /** What goes into the log with an authentication; empty when the token needs nothing there. */
+  /**
+   * Generates the token prefix for a login's log entry. Returns an empty string if this kind of
+   * token needs none.
+   */
   generatePrefix(): string
-  /** Every member remembers a login, in the order of the log. */
+  /** Registers a login. Every member calls this, in log order. */
   register(login: Login): void
-  /** The token for the client that logged in. @throws TokenError */
+  /**
+   * Returns the token to send to the client that logged in.
+   * @throws TokenError if the token cannot be created.
+   */
   issue(login: Login): string
-  /** Index that this member must have applied before it can tell whether the token is good. */
+  /** Returns the log index that this member must have applied before it can validate the token. */
   requiredIndex(token: string): number
-  /** Undefined: no token of ours, or not any more. `revision`: of the auth store now. */
+  /**
+   * Returns the token's identity, or undefined if the token is unknown or has expired. `revision`
+   * is the current auth revision.
+   */
   identify(token: string, revision: number): Identity | undefined
-  /** The user is gone or has another password. */
+  /**
+   * Invalidates a user's stored tokens, because the user was deleted or the password was changed.
+   */
   invalidateUser(user: string): void
   invalidateAll(): void
 }
 
-/** A token cannot be made, or the setting that says how cannot be followed. */
+/** Reports that a token cannot be created or that the token configuration is invalid. */
 export class TokenError extends Error {
   constructor(message: string, options?: ErrorOptions) {
     super(message, options)
@@ -56,7 +72,7 @@ export class SimpleTokens implements TokenProvider {
   readonly #clock: Pick<Clock, 'now'>
   readonly #random: Random
   readonly #ttlMs: number
-  /** Those used last stand last, so those that end first stand first. */
+  /** The valid tokens in order of last use, so the first one expires first. */
   readonly #entriesByToken = new Map<string, { user: string; expiresMs: number }>()
 
   constructor(deps: { clock: Pick<Clock, 'now'>; random: Random }, ttlSeconds: number) {
@@ -113,6 +129,9 @@ export class SimpleTokens implements TokenProvider {
   }
 }
 
-/** Two parts only, the second an index that a log can reach. */
+/**
+ * Extracts the log index from a token. The token must have exactly two parts, and the second must
+ * be a plausible index.
+ */
 const parseTokenIndex = (token: string): string | undefined =>
   /^[^.]*\.(\d{1,16})$/.exec(token)?.[1]

@@ -1,12 +1,14 @@
-// append.ts: brings a file up to date by adding to its end. One bucket, whose new keys are above
-// all others, gets new leaves and new branches above them; the others are written anew, so they
-// should be small. Then the meta page that does not count gets a higher transaction id:
+// This module updates a bbolt file by appending pages to it. One bucket, whose new keys are greater
+// than all existing ones, gets new leaves and new branches above them. All other buckets are
+// rewritten in full, so they should be small. Finally, the inactive meta page is overwritten with a
+// higher transaction ID:
 //
-//     meta 0 | meta 1 | pages in use, and some that no longer are | new pages → synced → meta
+//     meta 0 | meta 1 | live and obsolete pages | new pages → sync → meta
 //
-// No page that either meta can reach is ever written to. So a crash leaves the state of before or
-// the new one, and a reader that is under way, even one that copies the file, keeps a whole state.
-// The price is room: pages that nobody needs any more stay until the file is written anew.
+// No page that is reachable from either meta page is ever overwritten. A crash therefore leaves
+// either the old or the new state, and a concurrent reader, even one that copies the file, sees a
+// consistent state. The cost is disk space: obsolete pages remain until the whole file is
+// rewritten.
 import type { FileHandle, Files } from '../../platform/files.js'
 import { PageBuilder } from './builder.js'
 import { readEdge } from './edge.js'
@@ -18,13 +20,17 @@ import { type Bucket, type WriteOptions, writePages } from './writer.js'
 
 interface AppendOptions extends Pick<WriteOptions, 'pause' | 'syncBytes'> {
   files: Files
-  /** The bucket of which only new items are given. */
+  /**
+   * The name of the bucket that is appended to. For this bucket the caller passes only the new
+   * items.
+   */
   appendedBucket: string
 }
 
 /**
- * Makes `buckets` the contents of a database, lastingly. They are all there are, in ascending order
- * of name. When this throws, the file holds them or what it did before, and may be added to again.
+ * Durably makes `buckets` the contents of the database. They must be all of its buckets, in
+ * ascending order of name. If this function throws, the file holds either the new or the old
+ * contents and can be appended to again.
  */
 export async function appendDatabase(
   file: string,
@@ -48,7 +54,10 @@ export async function appendDatabase(
   return { sizeBytes }
 }
 
-/** Nothing for a bucket that is not there: then it begins with the new items. */
+/**
+ * Reads the right edge of a bucket's tree. A bucket that does not exist has no edge and will
+ * contain only the new items.
+ */
 async function readBucketEdge(pages: PageFile, name: string): Promise<Pick<Bucket, 'edge'>> {
   const walkOptions = { visitedPages: new PageSet(pages.meta.highWaterMark) }
   const bucket = (await listBuckets(pages, walkOptions)).find(
@@ -58,8 +67,9 @@ async function readBucketEdge(pages: PageFile, name: string): Promise<Pick<Bucke
 }
 
 /**
- * bbolt writes its next meta to page 0 when the transaction id is even, else to page 1, and trusts
- * that the one which counts is on the other. So the id has to fit the page.
+ * Writes `meta` to the inactive meta page. bbolt writes to page 0 for an even transaction ID and to
+ * page 1 for an odd one, and assumes that the active meta is on the other page. The parity of the
+ * ID must therefore match the page.
  */
 async function writeNextMeta(
   handle: FileHandle,

@@ -1,5 +1,6 @@
-// builder.ts: turns buckets and their items into pages, synchronously. Finished pages gather in
-// `ready`, in file order from page 2 on; whoever drives the builder takes them from there.
+// `PageBuilder` synchronously encodes buckets and their items into bbolt pages. Finished pages
+// accumulate in `readyChunks`, in file order starting at page 2, and the caller removes them from
+// there.
 import assert from 'node:assert'
 import type { TreeEdge } from './edge.js'
 import { PageIdAllocator, type PlannedPage, type PlannedTree, TreeLayout } from './layout.js'
@@ -22,7 +23,7 @@ import {
 } from './page.js'
 import { compareKeySlices, type KeySlice, leafKeySlice } from './walk.js'
 
-/** Large enough that a write is worth its call, small enough to fill in well under 10 ms. */
+/** A chunk is large enough to justify a write call and small enough to fill in well under 10 ms. */
 const chunkSizeBytes = 256 * 1024
 
 export class PageBuilder {
@@ -33,7 +34,9 @@ export class PageBuilder {
   #bucket: { name: Buffer; tree: TreeBuilder } | undefined
   #meta: Meta | undefined
 
-  /** `firstId`: of the first page that is made; those before it are there. */
+  /**
+   * `firstId` is the ID of the first page to build. The pages before it already exist in the file.
+   */
   constructor(pageSizeBytes: number, firstId?: number) {
     assert(isValidPageSize(pageSizeBytes), `page size ${pageSizeBytes}`)
     this.#pageSizeBytes = pageSizeBytes
@@ -43,26 +46,33 @@ export class PageBuilder {
     this.#root = this.#createTree(bucketFlag)
   }
 
-  /** Where the first page that is made stands in the file. */
+  /** The file offset of the first page that this builder produces. */
   readonly startBytes: number
 
-  /** Chunks of whole pages that are finished; to be taken out by the caller. */
+  /**
+   * The finished chunks, each consisting of whole pages. The caller removes them from this array.
+   */
   get readyChunks(): Buffer[] {
     return this.#chunks.readyChunks
   }
 
-  /** Takes back memory of a chunk that nobody looks at any more. */
+  /** Returns a chunk's memory to the builder for reuse. The caller must no longer use the chunk. */
   reuse(chunk: Buffer): void {
     this.#chunks.reuse(chunk)
   }
 
-  /** Known once end() was called. */
+  /**
+   * The meta page contents for the finished file. They are available after `end()` has been called.
+   */
   get meta(): Meta {
     assert(this.#meta !== undefined, 'end() comes first')
     return this.#meta
   }
 
-  /** Begins the next bucket; names must rise. With an edge, items come behind those it has. */
+  /**
+   * Starts the next bucket. Names must be in ascending order. If `edge` is set, items are appended
+   * to the bucket's existing tree.
+   */
   beginBucket(name: string, edge?: TreeEdge): void {
     assert(this.#bucket === undefined, 'endBucket() comes first')
     this.#bucket = { name: Buffer.from(name), tree: this.#createTree(0, edge) }
@@ -73,13 +83,16 @@ export class PageBuilder {
     this.#bucket.tree.add(item)
   }
 
-  /** All items of a leaf of another file. */
+  /** Adds all items of a leaf that was read from another file. */
   addLeaf(leaf: Leaf): void {
     assert(this.#bucket !== undefined, 'beginBucket() comes first')
     this.#bucket.tree.addLeaf(leaf)
   }
 
-  /** What was added may be gone after this. */
+  /**
+   * Copies the pending items, so that the caller can reuse the memory of everything that it has
+   * added.
+   */
   copyPending(): void {
     this.#bucket?.tree.copyPending()
   }
@@ -105,22 +118,34 @@ export class PageBuilder {
   }
 }
 
-/** The meta of a file that was written in one go: no freelist, because no page is free. */
+/**
+ * Returns the meta of a file that was written in one pass. It has no freelist, because no page is
+ * free.
+ */
 export function newMeta(pageSizeBytes: number, root: number, highWaterMark: number): Meta {
   return { pageSizeBytes, root, freelist: undefined, highWaterMark, txid: 2n }
 }
 
+/**
+ * Builds the B+tree of one bucket. `TreeLayout` assigns items to pages, and this class encodes
+ * those pages.
+ */
 class TreeBuilder {
   readonly #chunks: ChunkAllocator
   readonly #layout: TreeLayout
   readonly #flags: number
-  /** Items that have no page yet. */
+  /**
+   * The key and value sizes of the items that are not on a page yet. `#buffers` holds their bytes.
+   */
   #sizes: number[] = []
   #buffers: Uint8Array[] = []
-  /** For each level, its pages that have no parent yet. */
+  /** For each tree level, the pages that do not have a parent yet. */
   readonly #unlinkedPages: ChildRef[][] = []
   #lastKey = toKeySlice(Buffer.alloc(0))
-  /** Of the tree that is in the file; undefined once something was added to it. */
+  /**
+   * The right edge of the tree that already exists in the file. It is cleared when the first item
+   * is added.
+   */
   #edge: TreeEdge | undefined
 
   constructor(
@@ -141,7 +166,10 @@ class TreeBuilder {
     this.#buffers.push(key, value)
   }
 
-  /** Its keys rise, as the reader has seen; so only the first one is compared. */
+  /**
+   * The reader has already verified the key order within the leaf, so only its first key is
+   * checked.
+   */
   addLeaf(leaf: Leaf): void {
     if (leaf.count === 0) return
     if (leaf.packedBytes() === undefined) {
@@ -150,7 +178,7 @@ class TreeBuilder {
     }
     this.#advanceKey(leafKeySlice(leaf, 0))
     this.#lastKey = leafKeySlice(leaf, leaf.count - 1)
-    // What stands together in both leaves is copied together.
+    // Items that are adjacent in both the source leaf and the new leaf are copied as one range.
     let from = leaf.keyStart(0)
     let end = from
     for (let index = 0; index < leaf.count; index++) {
@@ -179,7 +207,7 @@ class TreeBuilder {
   }
 
   #reserveItem(keySize: number, valueSize: number): void {
-    // Not assert() itself: it would have the text made for every item.
+    // `assert()` is avoided here because it would build the message for every item.
     if (keySize === 0 || keySize > keySizeMax) assert.fail(`key of ${keySize} bytes`)
     if (valueSize > valueSizeMax) assert.fail(`value of ${valueSize} bytes`)
     this.#layout.add(keySize, valueSize)
@@ -229,7 +257,7 @@ class TreeBuilder {
     writePageHeader(page, { id, flags, count, overflow: pages - 1 })
     const firstKey =
       level === 0 ? this.#writeLeaf(page, count) : this.#writeBranch(page, level, count)
-    // A copy: the key may be a view of a large piece of memory that should not be held for it.
+    // Copy the key, because it may be a view that would keep a large buffer alive.
     this.#pagesAt(level).push({ key: Buffer.from(firstKey), id })
   }
 
@@ -265,7 +293,7 @@ function encodeBucketHeader(root: number): Buffer {
   return value
 }
 
-/** Memory for pages, handed out in file order, with whatever was in it before. */
+/** Allocates memory for pages, in file order. The memory is not zeroed. */
 class ChunkAllocator {
   readonly readyChunks: Buffer[] = []
   readonly #pageSizeBytes: number
@@ -278,7 +306,8 @@ class ChunkAllocator {
   }
 
   reuse(chunk: Buffer): void {
-    // A chunk that was cut short or is for one large block is not worth keeping.
+    // Only chunks of the standard size are reused, not partial ones or those allocated for one
+    // large block.
     if (chunk.length === chunkSizeBytes) this.#freeChunks.push(chunk)
   }
 

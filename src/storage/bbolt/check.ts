@@ -1,6 +1,7 @@
-// check.ts: the whole-file consistency check: every page once, in its place, in order, and each
-// page either in use or free. What it finds it lists, and goes on behind the damage. A caller that
-// wants the contents too is shown every sound leaf on the way, so that one pass does for both.
+// This module checks the consistency of a whole bbolt file: every page must be referenced only
+// once, be at the right position, have its keys in order, and be either in use or free. The check
+// records each problem and continues past it. A caller that also needs the contents receives every
+// intact leaf, so that one pass serves both purposes.
 import type { FileHandle, Files } from '../../platform/files.js'
 import { CorruptionError } from '../errors.js'
 import type { Leaf } from './leaf.js'
@@ -11,25 +12,31 @@ import { PageSet } from './walk.js'
 
 export interface DatabaseCheckResult {
   readonly pageSizeBytes: number
-  /** Used pages × page size. */
+  /** The number of used pages times the page size. */
   readonly sizeBytes: number
-  /** The first ones; a file of garbage would have millions. */
+  /** The first `findingsMax` problems. A file full of garbage could have millions. */
   readonly findings: readonly CorruptionError[]
-  /** All of them. */
+  /** The total number of problems, including those that are not in `findings`. */
   readonly findingCount: number
 }
 
 interface CheckOptions {
   files: Files
-  /** Told of each bucket, in order, before its leaves. */
+  /** Called for each bucket, in order, before its leaves. */
   onBucket?: (name: Buffer) => void
-  /** Shown each sound leaf of the bucket last told of, good only until this returns. */
+  /**
+   * Called for each intact leaf of the current bucket. The leaf is valid only until the callback
+   * returns.
+   */
   onLeaf?: (leaf: Leaf) => void
 }
 
 const findingsMax = 100
 
-/** Throws CorruptionError only when no meta page can be used; other damage is in the findings. */
+/**
+ * Checks the database in `file`. Throws CorruptionError only if neither meta page is usable; all
+ * other damage is returned in `findings`.
+ */
 export async function checkDatabase(
   file: string,
   options: CheckOptions,
@@ -44,7 +51,8 @@ async function checkOpenFile(
   { onBucket, onLeaf }: CheckOptions,
 ): Promise<DatabaseCheckResult> {
   const meta = await readActiveMeta(file, handle)
-  // The buckets' own entries are kept while their trees are read, the leaves of those are not.
+  // Bucket entries must stay valid while their trees are read, so only the trees' pages reuse
+  // memory.
   const pages = new PageFile(file, handle, meta, { reusesMemory: false })
   const scanPages = new PageFile(file, handle, meta, { reusesMemory: true })
   const findings: CorruptionError[] = []
@@ -62,7 +70,8 @@ async function checkOpenFile(
       }
     })
   }
-  // Behind damaged pages whole subtrees are unknown, and all would seem to be lost pages.
+  // A damaged page hides its whole subtree, whose pages would all be reported as leaked. The
+  // freelist is therefore checked only if there is no damage.
   if (findingCount === 0 && meta.freelist !== undefined) {
     const freelist = meta.freelist
     await catchCorruption(onDamage, () =>
@@ -85,7 +94,7 @@ async function catchCorruption(
   }
 }
 
-/** With a freelist on disk, each page must be reached or listed, and not both. */
+/** Checks that every page is either reachable or on the persisted freelist, but not both. */
 async function checkFreelist(
   pages: PageFile,
   id: number,
@@ -124,7 +133,10 @@ async function checkFreelist(
   }
 }
 
-/** From 0xffff ids on, the count does not fit its field and stands before the ids. */
+/**
+ * Yields the page IDs on a freelist page. With 0xffff or more IDs, the count does not fit in the
+ * header and is stored before the IDs.
+ */
 function* readFreePageIds(
   pages: PageFile,
   data: Buffer,

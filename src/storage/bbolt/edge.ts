@@ -1,9 +1,9 @@
-// edge.ts: the right edge of a tree in a file, from its root down to its last leaf. New items with
-// keys above all others change nothing else: the last leaf and the branches above it are written
-// again elsewhere, and name the pages that stay.
+// This module reads the right edge of a stored B+tree: the path from the root to the last leaf.
+// Appending keys that are greater than all existing ones changes only this path. The last leaf and
+// the branches above it are rewritten to new pages, which refer to the unchanged pages.
 //
-//     level 2                [•  •]              kept[1]: all but the last child
-//     level 1       [• •]        [• • •]         kept[0]: all but the last child
+//     level 2                [•  •]              retainedChildren[1]: all but the last child
+//     level 1       [• •]        [• • •]         retainedChildren[0]: all but the last child
 //     level 0        ▪ ▪          ▪ ▪ ▪ ← items
 import { Leaf } from './leaf.js'
 import { bucketHeaderSize, type ChildRef, type Item, pageFlag, readPageId } from './page.js'
@@ -12,17 +12,20 @@ import { type BucketEntry, parseInlineLeaf } from './reader.js'
 import { branchChildren, depthMax } from './walk.js'
 
 export interface TreeEdge {
-  /** What the root tree says of the bucket; still true when nothing is added to it. */
+  /** The bucket's value in the root tree. It remains valid if nothing is appended to the bucket. */
   readonly value: Buffer
-  /** For each level of branches, from the lowest: the children that its last branch keeps. */
+  /** For each branch level, lowest first, the children of the last branch that stay unchanged. */
   readonly retainedChildren: readonly (readonly ChildRef[])[]
-  /** Of the last leaf, to be written again in front of new ones. */
+  /** The items of the last leaf, which are rewritten before the new items. */
   readonly items: readonly Item[]
-  /** New keys are above it. */
+  /** The greatest existing key. New keys must be greater. */
   readonly lastKey: Uint8Array
 }
 
-/** @throws CorruptionError for a tree that cannot be added to */
+/**
+ * Reads the right edge of the bucket's tree.
+ * @throws CorruptionError if the tree is damaged and cannot be appended to.
+ */
 export async function readEdge(pages: PageFile, bucket: BucketEntry): Promise<TreeEdge> {
   const { value, offset } = bucket
   const root = readPageId(value, 0)
@@ -59,7 +62,8 @@ function edgeFromLeaf(
   const items = [...new Leaf({ data, offset, count, holdsBuckets: false }, pages.corruptionError)]
   const [first] = items
   if (overflow === 0 || first === undefined) return createEdge(value, retainedChildren, items)
-  // Nothing fits behind a value of several pages, and it would be written again and again.
+  // Keep a leaf with overflow pages unchanged: no item fits after its large value, and every append
+  // would otherwise rewrite it.
   const [lowestLevel = [], ...higherLevels] = retainedChildren
   const childrenWithLeaf = [[...lowestLevel, { id, key: first.key }], ...higherLevels]
   return { ...createEdge(value, childrenWithLeaf, items), items: [] }

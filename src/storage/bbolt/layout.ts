@@ -1,18 +1,20 @@
-// layout.ts: decides what goes on which page, from lengths alone. Items come in key order; pages
-// come out in id order as soon as they are decided, a parent always after its children:
+// `TreeLayout` assigns the items of a bbolt B+tree to pages, using only their sizes. Items are
+// added in key order. Pages are emitted in ID order as soon as they are complete, and a parent
+// always follows its children:
 //
 //     level 2                        12
 //     level 1          5                        11
 //     level 0     2    3    4         6    7    8    9    10
 //
-// Leaves are filled while they fit a page; a single item may take a leaf of several pages. Every
-// branch has at least two children, or etcd dies at its next compaction. So a branch that is full
-// waits until its successor has two; at the end it gives one up or takes the last one in.
+// A leaf is filled up to the page size, but a single large item may need a leaf of several pages.
+// Every branch must have at least two children, or etcd crashes at its next compaction. A full
+// branch is therefore held back until its successor has two children. If the level ends first, the
+// full branch either gives one child to its successor or absorbs the successor's only child.
 import { pageHeaderSize, recordSize } from './page.js'
 
 /**
- * A page that is decided. Its elements are the `count` oldest of its level that have no page yet:
- * items for level 0, the pages of the level below for the others.
+ * A page whose contents have been determined. It holds the `count` oldest unassigned elements of
+ * its level: items at level 0, and pages of the level below at higher levels.
  */
 export interface PlannedPage {
   level: number
@@ -21,10 +23,13 @@ export interface PlannedPage {
   count: number
 }
 
-/** What a bucket became: a tree, or a leaf small enough to stand in the bucket's own value. */
+/**
+ * The layout of a bucket: either a tree with a root page, or a leaf that is small enough to be
+ * stored inline in the bucket's value.
+ */
 export type PlannedTree = { root: number } | { inlineSizeBytes: number }
 
-/** Hands out page ids for one file. The first two pages are the metas. */
+/** Allocates the page IDs of one file. The first two pages are the meta pages. */
 export class PageIdAllocator {
   next: number
 
@@ -55,18 +60,24 @@ export class TreeLayout {
     this.#onPage = onPage
   }
 
-  /** The next child of `level` is in the file already. Before all items, highest level first. */
+  /**
+   * Adds a child that already exists in the file to `level`. Call this before adding any item, for
+   * the highest level first.
+   */
   addExistingChild(level: number, keySize: number): void {
     this.#addChild(level, keySize)
   }
 
-  /** False: the next item, if it is of this size, begins a leaf. */
+  /**
+   * Returns whether an item of this size fits in the current leaf. If it does not, the item starts
+   * a new leaf.
+   */
   fitsInLeaf(keySize: number, valueSize: number): boolean {
     const size = recordSize + keySize + valueSize
     return this.#leafCount > 0 && this.#leafSizeBytes + size <= this.#pageSizeBytes
   }
 
-  /** The next item's sizes. May decide pages, none of which holds this item. */
+  /** Adds the next item by its sizes. This may emit pages, none of which contains this item. */
   add(keySize: number, valueSize: number): void {
     if (this.#leafCount > 0 && !this.fitsInLeaf(keySize, valueSize)) this.#endLeaf()
     if (this.#leafCount === 0) this.#leafKeySize = keySize
@@ -74,12 +85,15 @@ export class TreeLayout {
     this.#leafSizeBytes += recordSize + keySize + valueSize
   }
 
-  /** Decides all that is left. The root bucket itself can never be inline. */
+  /**
+   * Emits all remaining pages. `mayInline` must be false for the root bucket, which can never be
+   * inline.
+   */
   end(options: { mayInline: boolean }): PlannedTree {
     const isSmall = this.#branches.length === 0 && this.#leafSizeBytes <= this.#pageSizeBytes / 4
     if (options.mayInline && isSmall) return { inlineSizeBytes: this.#leafSizeBytes }
     if (this.#leafCount > 0 || this.#branches.length === 0) this.#endLeaf()
-    // Ending a level may begin the one above it: the list grows while it is walked.
+    // Finishing a level can create the level above it, so the array may grow during the loop.
     for (let index = 0; index < this.#branches.length; index++) {
       const level = this.#branches[index]
       if (level === undefined || level.isOnlyChild) break
@@ -118,13 +132,21 @@ export class TreeLayout {
   }
 }
 
-/** Told of a branch page: how many children, its size, the size of its first key. */
+/**
+ * Receives a completed branch page: its number of children, its size and the size of its first key.
+ */
 type OnBranch = (count: number, sizeBytes: number, keySize: number) => void
 
-/** Groups the children of one level: sizes of their first keys. */
+/**
+ * Groups the children of one tree level into branch pages. Each child is represented by the size of
+ * its first key.
+ */
 class BranchLevel {
   readonly #pageSizeBytes: number
-  /** A full group that waits. Invariant: while it waits, #open holds exactly one child. */
+  /**
+   * A full group that is being held back. Invariant: while it is set, `#openGroup` has exactly one
+   * child.
+   */
   #fullGroup: number[] | undefined
   #openGroup: number[] = []
   #openSizeBytes = pageHeaderSize
@@ -134,7 +156,10 @@ class BranchLevel {
     this.#pageSizeBytes = pageSizeBytes
   }
 
-  /** The level has one child altogether: that child is the root and the level is not needed. */
+  /**
+   * True if the level has only one child in total. That child is then the root, and the level is
+   * not needed.
+   */
   get isOnlyChild(): boolean {
     return this.#isFirst && this.#fullGroup === undefined && this.#openGroup.length === 1
   }

@@ -1,9 +1,9 @@
-// leaf.ts: the items of one leaf, in place: nothing is copied. Every record is checked when the
-// leaf is made, so that the accessors cannot leave the page.
+// `Leaf` gives access to the items of one bbolt leaf page without copying them. The constructor
+// validates every element record, so the accessors cannot read outside the page.
 import type { CorruptionError } from '../errors.js'
 import { bucketFlag, pageHeaderSize, recordSize } from './page.js'
 
-/** Makes the error for the byte `offset` of the file. */
+/** Creates the `CorruptionError` for damage at the file offset `offset`. */
 export type CorruptionErrorFactory = (
   offset: number,
   expected: string,
@@ -11,21 +11,29 @@ export type CorruptionErrorFactory = (
 ) => CorruptionError
 
 interface LeafLocation {
-  /** Page header first; exactly as long as the block or the inline bucket. */
+  /**
+   * The bytes of the leaf, starting with the page header. They span exactly the page block or the
+   * inline bucket.
+   */
   readonly data: Buffer
   readonly count: number
-  /** Of `data`, in the file. */
+  /** The file offset of `data`. */
   readonly offset: number
-  /** The root bucket holds nothing but buckets; the others hold none. */
+  /**
+   * True for the root bucket, which contains only buckets. Other buckets contain no nested buckets.
+   */
   readonly holdsBuckets: boolean
 }
 
 export class Leaf implements Iterable<{ key: Buffer; value: Buffer }> {
   readonly count: number
-  /** The whole page. Memory that is never reused. */
+  /**
+   * The bytes of the whole page. They stay valid unless the leaf comes from a `PageFile` that
+   * reuses memory.
+   */
   readonly bytes: Buffer
   readonly #offset: number
-  /** Where the last value ends; 0 when the items do not follow one another without gaps. */
+  /** The end offset of the last value, or 0 if the items are not contiguous. */
   readonly #packedEnd: number
 
   constructor(location: LeafLocation, corruptionError: CorruptionErrorFactory) {
@@ -43,12 +51,13 @@ export class Leaf implements Iterable<{ key: Buffer; value: Buffer }> {
     return this.bytes.subarray(this.valueStart(index), this.valueEnd(index))
   }
 
-  /** Offset of the key in the file; the value follows it. */
+  /** Returns the file offset of the item's key. The value follows the key. */
   offset(index: number): number {
     return this.#offset + this.keyStart(index)
   }
 
-  // Where the item stands in `bytes`, for those who can do without a view.
+  // The following methods return offsets and sizes within `bytes`, for callers that avoid
+  // allocating views.
 
   keyStart(index: number): number {
     const recordOffset = pageHeaderSize + recordSize * index
@@ -72,8 +81,9 @@ export class Leaf implements Iterable<{ key: Buffer; value: Buffer }> {
   }
 
   /**
-   * All keys and values, one after the other in order, when they stand in the page exactly so, as
-   * every known writer puts them. Sparing a view per item, this is the fast way to hash them.
+   * Returns all keys and values as one buffer if they are contiguous and in order, as every known
+   * writer stores them, and undefined otherwise. This is the fast way to hash them, because it
+   * allocates no view per item.
    */
   packedBytes(): Buffer | undefined {
     const start = pageHeaderSize + recordSize * this.count
@@ -132,7 +142,10 @@ export class Leaf implements Iterable<{ key: Buffer; value: Buffer }> {
   }
 }
 
-/** Compares two keys in place: a view for each would cost more than all the rest. */
+/**
+ * Returns whether the second key is greater than the first. It compares them in place, because
+ * creating a view for each key would cost more than the rest of the validation.
+ */
 function isAscending(
   data: Buffer,
   previousStart: number,

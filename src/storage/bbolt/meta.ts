@@ -1,6 +1,7 @@
-// meta.ts: the two meta pages at the head of the file, which say where everything else begins. The
-// valid one with the higher transaction id counts. A file made for a snapshot numbers them 2 and 1
-// whatever their page, so the page number says nothing.
+// This module encodes and decodes the two meta pages at the start of a bbolt file, which point to
+// everything else. The valid one with the higher transaction ID is active. A snapshot file gives
+// them the IDs 2 and 1 regardless of their page, so the page number does not show which one is
+// active. The byte offsets of the fields are:
 //
 //     16 magic u32     20 version u32   24 page size u32      28 flags u32
 //     32 root u64      40 sequence u64  48 freelist page u64  56 high-water mark u64
@@ -17,16 +18,16 @@ import {
 
 export interface Meta {
   pageSizeBytes: number
-  /** Page of the root bucket. Invariant: 2 <= root < highWaterMark. */
+  /** The page ID of the root bucket. Invariant: 2 <= root < highWaterMark. */
   root: number
-  /** Page of the persisted freelist; undefined when it is not persisted. */
+  /** The page ID of the freelist, or undefined if the freelist is not persisted. */
   freelist: number | undefined
-  /** First page id never used; the logical size in pages. */
+  /** The first page ID that has never been used, which is the logical file size in pages. */
   highWaterMark: number
   txid: bigint
 }
 
-/** Bytes from the start of the page that a meta takes. */
+/** The number of bytes that a meta occupies, counted from the start of its page. */
 export const metaSize = 80
 const magic = 0xed0cdaed
 const swappedMagic = 0xedda0ced
@@ -34,7 +35,7 @@ const version = 2
 const checksumOffset = 72
 const noFreelist = 0xffffffffffffffffn
 
-/** Writes page `id`, 0 or 1, into `page`, whose other bytes are zero. */
+/** Writes `meta` into `page` as page `id` (0 or 1). `page` must be zero-filled. */
 export function writeMeta(page: Buffer, id: number, meta: Meta): void {
   writePageHeader(page, { id, flags: pageFlag.meta, count: 0, overflow: 0 })
   page.writeUInt32LE(magic, 16)
@@ -49,7 +50,9 @@ export function writeMeta(page: Buffer, id: number, meta: Meta): void {
 
 export type MetaReadResult =
   | { meta: Meta }
-  /** Why the bytes are no meta; `offset` counts from the start of the page. */
+  /**
+   * The reason why the bytes are not a valid meta. `offset` is relative to the start of the page.
+   */
   | { offset: number; expected: string; found: string }
 
 /** Reads a meta from the first `metaSize` bytes of a page. */

@@ -1,34 +1,40 @@
-// pages.ts: fetches page blocks of an open file. Pages that one branch names are fetched together:
-// neighbours in the file become one read, whatever their order in the tree, so that a file in
-// perfect order is read in large pieces and one in no order at all still in few rounds.
+// `PageFile` reads pages from an open bbolt file. The children of a branch are fetched in batches,
+// and pages that are close together in the file are merged into one read, regardless of their order
+// in the tree. A sequential file is therefore read in large chunks, and a fragmented one still
+// takes few rounds of I/O.
 import type { FileHandle } from '../../platform/files.js'
 import { CorruptionError } from '../errors.js'
 import type { CorruptionErrorFactory } from './leaf.js'
 import type { Meta } from './meta.js'
 import { elementCountLimit, type PageHeader, pageFlag, readPageHeader } from './page.js'
 
-/** A page with its further pages. `offset` is where it stands in the file. */
+/** A page together with its overflow pages. `offset` is its position in the file. */
 export interface PageBlock {
   readonly header: PageHeader
   readonly data: Buffer
   readonly offset: number
 }
 
-/** One read takes at most this much, unless a single block is larger. */
+/** The maximum size of one read, unless a single block is larger. */
 const readSizeMax = 384 * 1024
 
-/** Bytes between two wanted pages that are read along rather than asked around. */
+/**
+ * The largest gap between two requested pages that is read along with them instead of splitting the
+ * read.
+ */
 const gapSizeMax = 16 * 1024
 
-/** Larger blocks are no work of bbolt, whose values end at 2 GiB. */
+/** bbolt cannot produce larger blocks, because its values are limited to 2 GiB. */
 const blockSizeMax = 2 ** 31
 
 /**
- * Wanted pages of one round, without what lies between them. A branch over revisions names about
- * 124 pages of 4 KiB, which makes two rounds; the second is read while the first is looked at.
+ * The total size of the pages in one fetch batch, excluding the gaps between them. A branch of the
+ * `key` bucket has about 124 children of 4 KiB, which makes two batches; the second is read while
+ * the first is processed.
  */
 export const fetchBatchBytes = 256 * 1024
 
+/** A contiguous range of the file that has been read into memory. `from` is its file offset. */
 interface Extent {
   readonly from: number
   readonly data: Buffer
@@ -36,8 +42,9 @@ interface Extent {
 
 interface PageFileOptions {
   /**
-   * Memory is used again for other pages once release() gave it back. For passes that keep nothing
-   * of a page; spares the system handing out and clearing fresh memory as large as the file.
+   * If true, memory that is returned with `release()` is reused for other pages. This suits scans
+   * that keep no page data, and saves the operating system from allocating and zeroing as much
+   * memory as the file is large.
    */
   reusesMemory: boolean
 }
@@ -60,7 +67,10 @@ export class PageFile {
     return id * this.meta.pageSizeBytes
   }
 
-  /** Fetches the pages `ids`, each in range. What is found there is checked by block(). */
+  /**
+   * Fetches the pages `ids`, which must all be in range. Their contents are validated later, by
+   * `readBlock()`.
+   */
   async fetch(ids: readonly number[]): Promise<FetchedPages> {
     const { pageSizeBytes } = this.meta
     const sortedIds = [...ids].sort((a, b) => a - b)
@@ -79,7 +89,8 @@ export class PageFile {
       )
       return new FetchedPages(await Promise.all(extents))
     }
-    // All of a round in one piece: a file in no order has a run for nearly every page.
+    // Use one buffer for the whole batch, because in a fragmented file nearly every page is a
+    // separate extent.
     const memory = this.#acquireBuffer(spans.reduce((size, { from, end }) => size + end - from, 0))
     let position = 0
     const extents = spans.map(({ from, end }) => {
@@ -90,12 +101,15 @@ export class PageFile {
     return new FetchedPages(await Promise.all(extents), memory)
   }
 
-  /** Nothing of these pages is needed any more. */
+  /** Releases the memory of a batch for reuse. The caller must no longer use its pages. */
   release({ memory }: FetchedPages): void {
     if (memory !== undefined) this.#freeBuffers.push(memory)
   }
 
-  /** Checks the header of page `id`; undefined: the block has pages that were not fetched. */
+  /**
+   * Validates the header of page `id` and returns its block, or undefined if its overflow pages
+   * were not fetched.
+   */
   fetchedBlock(id: number, fetched: FetchedPages): PageBlock | undefined {
     const offset = this.offsetOf(id)
     const extent = fetched.extentAt(offset)
@@ -108,14 +122,17 @@ export class PageFile {
       : undefined
   }
 
-  /** The same with all of it, however much that is. */
+  /**
+   * Like `fetchedBlock`, but reads the whole block from the file if it was not fetched completely.
+   */
   async readBlock(id: number, fetched: FetchedPages): Promise<PageBlock> {
     const block = this.fetchedBlock(id, fetched)
     if (block !== undefined) return block
     const offset = this.offsetOf(id)
     const extent = fetched.extentAt(offset)
     const header = readPageHeader(extent.data, offset - extent.from)
-    // Not from Node's pool: what a caller keeps of a block should not hold unrelated memory.
+    // Bypass Node's buffer pool, so that a retained view of the block does not keep unrelated
+    // memory alive.
     const { data } = await this.#readExtent(offset, Buffer.allocUnsafeSlow(this.#blockSize(header)))
     return { header, data, offset }
   }
@@ -124,7 +141,10 @@ export class PageFile {
     return (overflow + 1) * this.meta.pageSizeBytes
   }
 
-  /** The error for what stands at `offset` of the file. A property, so that it can be passed on. */
+  /**
+   * Creates the error for damage at a file offset. It is a property so that it can be passed as a
+   * callback.
+   */
   readonly corruptionError: CorruptionErrorFactory = (offset, expected, found) =>
     new CorruptionError('database', { file: this.file, offset, expected, found })
 
@@ -166,7 +186,10 @@ export class PageFile {
     return { from, data }
   }
 
-  /** Too small a piece is dropped, so that soon all are as large as a round needs. */
+  /**
+   * Returns a buffer of at least `size` bytes. A free buffer that is too small is dropped, so that
+   * soon all buffers are large enough for a batch.
+   */
   #acquireBuffer(size: number): Buffer {
     const spare = this.#freeBuffers.pop()
     return spare !== undefined && spare.length >= size
@@ -177,10 +200,10 @@ export class PageFile {
 
 const knownFlags: ReadonlySet<number> = new Set(Object.values(pageFlag))
 
-/** Pieces of the file that are in memory. */
+/** The extents of the file that one `PageFile.fetch` call has read into memory. */
 export class FetchedPages {
   readonly #extents: readonly Extent[]
-  /** What all runs are parts of, when it is to be used again. */
+  /** The buffer that backs all extents, if it is to be reused. */
   readonly memory: Buffer | undefined
 
   constructor(extents: readonly Extent[], memory?: Buffer) {
@@ -188,7 +211,7 @@ export class FetchedPages {
     this.memory = memory
   }
 
-  /** The piece with the byte at `offset`, which is known to be here. */
+  /** Returns the extent that contains the file offset `offset`, which must have been fetched. */
   extentAt(offset: number): Extent {
     let low = 0
     let high = this.#extents.length

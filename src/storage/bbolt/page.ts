@@ -1,4 +1,5 @@
-// page.ts: the bytes of one page. A page block is one page or several in a row, with one header.
+// This module defines the byte layout of a bbolt page. A block is a page together with its overflow
+// pages, which follow it directly and share its header.
 //
 //     0        8      10     12        16               16 + 16 × count
 //     id u64   flags  count  overflow  element records  keys and values, packed, in order
@@ -6,8 +7,9 @@
 //     branch record   pos u32, key size u32, child page id u64
 //     leaf record     flags u32, pos u32, key size u32, value size u32
 //
-// `pos` counts from the start of its own record to the key; in a leaf the value follows the key.
-// All numbers are little-endian: no platform that etcd supports for this file writes others.
+// `pos` is the distance from the start of the record to its key. In a leaf, the value follows the
+// key. All numbers are little-endian, because that is the byte order of every platform that etcd
+// supports for this file.
 import assert from 'node:assert'
 
 export const pageHeaderSize = 16
@@ -16,13 +18,13 @@ export const bucketHeaderSize = 16
 
 export const pageFlag = { branch: 0x01, leaf: 0x02, meta: 0x04, freelist: 0x10 } as const
 
-/** Flag of a leaf record whose value is a bucket. */
+/** The flag that marks a leaf record whose value is a bucket. */
 export const bucketFlag = 0x01
 
 export const keySizeMax = 32768
 export const valueSizeMax = 2 ** 31 - 2
 
-/** The count field of a branch or leaf page stays below this. */
+/** The exclusive upper limit for the count field of a branch or leaf page. */
 export const elementCountLimit = 0xffff
 
 export const pageSizeMin = 1024
@@ -33,7 +35,7 @@ export interface PageHeader {
   id: number
   flags: number
   count: number
-  /** Further pages of the block. */
+  /** The number of overflow pages that follow this page. */
   overflow: number
 }
 
@@ -42,7 +44,7 @@ export interface Item {
   readonly value: Uint8Array
 }
 
-/** A child page as its parent names it: by the first key in it. */
+/** A branch's reference to a child page: the first key in the child, and its page ID. */
 export interface ChildRef {
   readonly key: Uint8Array
   readonly id: number
@@ -64,7 +66,10 @@ export function writePageHeader(page: Buffer, header: PageHeader): void {
   page.writeUInt32LE(header.overflow, 12)
 }
 
-/** A page id. Above 2^53 the number is not exact, but far out of any range that is allowed. */
+/**
+ * Reads a 64-bit page ID. A value above 2^53 is rounded, but it is far outside the valid range
+ * anyway.
+ */
 export function readPageId(data: Buffer, offset: number): number {
   return data.readUInt32LE(offset + 4) * 2 ** 32 + data.readUInt32LE(offset)
 }
@@ -74,15 +79,18 @@ export function writePageId(data: Buffer, id: number, offset: number): void {
   data.writeUInt32LE(Math.floor(id / 2 ** 32), offset + 4)
 }
 
-/** The items of a leaf as they stand in it: keys and values, each behind the other. */
+/** The items of a leaf in their stored form, with each key followed directly by its value. */
 export interface PackedItems {
-  /** Of each item, the size of its key and that of its value. */
+  /** The key size and the value size of each item, alternating. */
   readonly sizes: readonly number[]
-  /** All bytes in order, cut anywhere. */
+  /** The bytes of all keys and values in order, split at arbitrary positions. */
   readonly buffers: readonly Uint8Array[]
 }
 
-/** Writes the records and data of a leaf, and zeros to the end of `page`. The header is not its. */
+/**
+ * Writes the records and data of a leaf and zero-fills the rest of `page`. It does not write the
+ * page header.
+ */
 export function writeLeafItems(page: Buffer, { sizes, buffers }: PackedItems, flags: number): void {
   let recordOffset = pageHeaderSize
   let dataOffset = pageHeaderSize + (recordSize / 2) * sizes.length
@@ -104,7 +112,7 @@ export function writeLeafItems(page: Buffer, { sizes, buffers }: PackedItems, fl
   page.fill(0, end)
 }
 
-/** Writes the records and keys of a branch, and zeros to the end of `page`. */
+/** Writes the records and keys of a branch and zero-fills the rest of `page`. */
 export function writeBranchChildren(page: Buffer, children: readonly ChildRef[]): void {
   let recordOffset = pageHeaderSize
   let dataOffset = pageHeaderSize + recordSize * children.length

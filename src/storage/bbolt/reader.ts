@@ -1,6 +1,6 @@
-// reader.ts: opens a bbolt file of any size, etcd's kind: named buckets, none inside another. It
-// never writes, needs no freelist, and takes a trailing digest or room at the end for what it is:
-// bytes after the last used page.
+// This module opens a bbolt file of any size for reading. It supports the structure that etcd uses:
+// top-level buckets without nested buckets. It never writes, does not need a freelist, and ignores
+// any bytes after the last used page, such as a snapshot's digest or preallocated space.
 import type { FileHandle, Files } from '../../platform/files.js'
 import { CorruptionError } from '../errors.js'
 import { Leaf } from './leaf.js'
@@ -22,36 +22,42 @@ export { Leaf } from './leaf.js'
 export interface Database extends AsyncDisposable {
   readonly file: string
   readonly pageSizeBytes: number
-  /** Used pages × page size: the file may be longer, never shorter. */
+  /** The number of used pages times the page size. The file may be longer but is never shorter. */
   readonly sizeBytes: number
-  /** In ascending order. */
+  /** The names of the buckets, in ascending order. */
   readonly bucketNames: readonly string[]
-  /** The bucket's leaves in key order; none when there is no such bucket. */
+  /** Yields the bucket's leaves in key order, or nothing if the bucket does not exist. */
   leaves(bucket: string): AsyncGenerator<Leaf, void, void>
-  /** The same in groups, each good until the next one is asked for. For passes over everything. */
+  /**
+   * Yields the bucket's leaves in batches, for full scans. Memory is reused, so each batch is valid
+   * only until the next one is requested.
+   */
   scanLeaves(bucket: string): AsyncIterable<readonly Leaf[]>
-  /** The last one of them, without a look at the others. */
+  /** Returns the bucket's last leaf without reading the others. */
   lastLeaf(bucket: string): Promise<Leaf | undefined>
-  /** Bytes of the file, at an offset that a leaf told. */
+  /** Reads `size` bytes at a file offset, such as one returned by `Leaf.offset`. */
   read(offset: number, size: number): Promise<Buffer>
-  /** Walks the bucket: for small buckets only. */
+  /** Returns the value of `key`. It scans the bucket linearly, so use it only for small buckets. */
   get(bucket: string, key: Uint8Array): Promise<Buffer | undefined>
   close(): Promise<void>
 }
 
-/** A bucket as the root tree lists it. */
+/** A bucket's entry in the root tree. */
 export interface BucketEntry {
   readonly name: Buffer
-  /** Header, and the leaf when the bucket is inline. */
+  /** The bucket header, followed by the leaf if the bucket is inline. */
   readonly value: Buffer
-  /** Of the value, in the file. */
+  /** The file offset of `value`. */
   readonly offset: number
 }
 
-/** etcd has ten. More than this is no database of etcd, and would have to be kept in memory. */
+/**
+ * etcd has ten buckets. A file with more than this limit is not an etcd database, and all of its
+ * entries would have to be kept in memory.
+ */
 const bucketsMax = 1024
 
-/** Opens a database for reading. Throws CorruptionError for what is not a usable database. */
+/** Opens a database for reading. Throws CorruptionError if the file is not a usable database. */
 export async function openDatabase(
   file: string,
   options: { files: Pick<Files, 'open'> },
@@ -122,10 +128,10 @@ function newDatabase(
   }
 }
 
-/** How the walks over one file go; see WalkOptions. */
+/** The `WalkOptions` that are shared by all tree walks over one file. */
 type FileWalkOptions = Omit<WalkOptions, 'holdsBuckets'>
 
-/** The buckets that the root tree lists. */
+/** Returns the bucket entries of the root tree. */
 export async function listBuckets(
   pages: PageFile,
   walkOptions: FileWalkOptions,
@@ -146,7 +152,7 @@ export async function listBuckets(
   return buckets
 }
 
-/** The leaves of one bucket, which may be a tree or stand in its own value, some at a time. */
+/** Yields the leaves of one bucket in batches, whether the bucket is a tree or is inline. */
 export async function* bucketLeaves(
   pages: PageFile,
   { value, offset }: BucketEntry,
@@ -171,6 +177,7 @@ export async function* bucketLeaves(
   }
 }
 
+/** Parses the leaf of an inline bucket. `offset` is the file offset of `data`. */
 export function parseInlineLeaf(pages: PageFile, data: Buffer, offset: number): Leaf {
   if (data.length < pageHeaderSize) {
     throw pages.corruptionError(
@@ -188,11 +195,14 @@ export function parseInlineLeaf(pages: PageFile, data: Buffer, offset: number): 
 }
 
 export interface ActiveMeta extends Meta {
-  /** The page that it stands on. */
+  /** The ID of the page that holds this meta. */
   page: 0 | 1
 }
 
-/** The meta that counts, checked against the length of the file. */
+/**
+ * Returns the active meta, which is the valid one with the higher transaction ID, after checking it
+ * against the file size.
+ */
 export async function readActiveMeta(file: string, handle: FileHandle): Promise<ActiveMeta> {
   const size = await handle.size()
   const first = await readMetaAt(handle, 0)
@@ -219,7 +229,7 @@ export async function readActiveMeta(file: string, handle: FileHandle): Promise<
   return { ...active.meta, page }
 }
 
-/** What is wrong with the two meta pages, also when one alone would do. */
+/** Returns an error for each damaged meta page, even if the other one makes the file usable. */
 export async function checkMetaPages(file: string, handle: FileHandle): Promise<CorruptionError[]> {
   const first = await readMetaAt(handle, 0)
   const second =
@@ -249,14 +259,20 @@ async function readMetaAt(handle: FileHandle, offset: number): Promise<MetaReadR
   return { offset: size, expected: 'a bbolt database', found: 'the end of the file' }
 }
 
-/** The second meta page tells the page size by where it stands, too. */
+/**
+ * Reads the second meta page. Its offset is one page, so the offset must equal the page size that
+ * the meta records.
+ */
 async function readSecondMetaAt(handle: FileHandle, offset: number): Promise<MetaReadResult> {
   const result = await readMetaAt(handle, offset)
   if (!('meta' in result) || result.meta.pageSizeBytes === offset) return result
   return { offset: 24, expected: `${offset}`, found: `page size ${result.meta.pageSizeBytes}` }
 }
 
-/** When the first meta is damaged, the page size is unknown: each possible one is tried. */
+/**
+ * Searches for the second meta page by trying every valid page size. The page size is unknown when
+ * the first meta is damaged.
+ */
 async function findSecondMeta(handle: FileHandle, size: number): Promise<MetaReadResult> {
   for (let offset = pageSizeMin; offset <= pageSizeMax && offset < size; offset *= 2) {
     const result = await readSecondMetaAt(handle, offset)

@@ -1,21 +1,26 @@
-// walk.ts: visits the leaves of one tree from left to right, checking everything a careful reader
-// can: page headers, record bounds, key order within a page and against the parent, and that no
-// page is reached twice, which also ends cycles. Memory: two rounds of pages per level.
+// This module visits the leaves of one bbolt B+tree from left to right. It validates page headers,
+// record bounds, and key order both within a page and against the parent. It also checks that no
+// page is visited twice, which detects cycles. It keeps two batches of pages per tree level in
+// memory.
 //
-// Leaves come in groups, those of one round: a file has hundreds of thousands, and to hand on each
-// through promises of its own takes longer than to check it.
+// Leaves are yielded in groups that come from one fetch batch. A file can have hundreds of
+// thousands of leaves, and yielding each through its own promise would take longer than validating
+// it.
 import { CorruptionError } from '../errors.js'
 import { Leaf } from './leaf.js'
 import { type ChildRef, pageFlag, pageHeaderSize, readPageId, recordSize } from './page.js'
 import { FetchedPages, fetchBatchBytes, type PageBlock, type PageFile } from './page-file.js'
 
-/** Deeper trees are refused: bbolt would need more pages for one than a file can have. */
+/** Deeper trees are rejected, because they would need more pages than a file can have. */
 export const depthMax = 64
 
-/** A group ends with the leaf that makes it this large: values of megabytes come one by one. */
+/**
+ * A group ends as soon as it reaches this size, so values of several megabytes are yielded one at a
+ * time.
+ */
 const groupBytesMax = 1024 * 1024
 
-/** Pages that were reached, so that none is reached twice. */
+/** A bit set of page IDs, used to detect a page that is visited twice. */
 export class PageSet {
   readonly #bits: Uint8Array
 
@@ -33,45 +38,62 @@ export class PageSet {
 }
 
 export interface WalkOptions {
-  /** Shared by the walks of one file, to find pages that two trees claim. */
+  /**
+   * The pages visited so far. All walks over one file share this set, to detect a page that belongs
+   * to two trees.
+   */
   visitedPages: PageSet
+  /** True for the root tree, whose items are buckets. */
   holdsBuckets: boolean
-  /** Also refuses what kills etcd later: a branch with one child, or not with its first key. */
+  /**
+   * If true, also rejects structures that would crash etcd later: a branch with only one child, or
+   * a page whose first key differs from its key in the parent.
+   */
   isStrict?: boolean
-  /** Visits the last leaf and no other. */
+  /** If true, visits only the last leaf. */
   isLastOnly?: boolean
-  /** Told of damage; the walk then goes on after the damaged page. Absent: the walk throws. */
+  /**
+   * Called for each damaged page, after which the walk continues with the next page. If it is
+   * absent, the walk throws instead.
+   */
   onDamage?: ((error: CorruptionError) => void) | undefined
 }
 
-/** A key where it stands. A view of each would cost more than all that is done with it. */
+/**
+ * The location of a key within a buffer. Creating a view for each key would cost more than all the
+ * work that is done with it.
+ */
 export interface KeySlice {
   readonly bytes: Uint8Array
   readonly start: number
   readonly end: number
 }
 
-/** A page still to visit. Its keys are at least `from` and below `before`. */
+/**
+ * A page that has not been visited yet. Its keys must be at least `lowerBound` and less than
+ * `upperBound`.
+ */
 interface PendingPage {
   readonly id: number
   readonly lowerBound: KeySlice | undefined
   readonly upperBound: KeySlice | undefined
 }
 
-/** The children of one branch, and how far the walk has come. */
+/** The children of one branch, and the walk's position among them. */
 interface WalkLevel {
   readonly children: readonly PendingPage[]
   next: number
   fetched: FetchedPages
-  /** Children before this one are fetched, or have been. */
+  /** The index of the first child after the batches that have been fetched so far. */
   fetchedEnd: number
-  /** The round after this one, being read while this one is looked at. */
+  /** The next batch, which is read while the current one is processed. */
   prefetch: Promise<FetchedPages> | undefined
 }
 
 /**
- * `namedAt` is where the file says that `id` is the root. Each group is good until the next one is
- * asked for. What the walk throws comes after the leaves before the damage.
+ * Yields the leaves of a tree in groups. Each group is valid only until the next one is requested.
+ * `root.referenceOffset` is the file offset of the reference to the root page, for error messages.
+ * If the walk throws, it first yields the leaves that precede the damage.
  */
 export async function* walkLeaves(
   pages: PageFile,
@@ -98,7 +120,7 @@ export async function* walkLeaves(
       if (failure !== undefined) throw failure.error
     }
   } finally {
-    // The caller may close the file next.
+    // Wait for pending reads, because the caller may close the file next.
     await Promise.allSettled(levels.map(({ prefetch }) => prefetch))
   }
 }
@@ -108,7 +130,10 @@ function newLevel(children: readonly PendingPage[]): WalkLevel {
   return { children, next: 0, fetched, fetchedEnd: 0, prefetch: undefined }
 }
 
-/** False for what is no damage, or when nobody wants to be told: then it is to be thrown. */
+/**
+ * Passes a `CorruptionError` to `onDamage` and returns true. Returns false for other errors or if
+ * there is no callback; the caller must then throw the error.
+ */
 function tryReportDamage(error: unknown, { onDamage }: WalkOptions): boolean {
   if (!(error instanceof CorruptionError) || onDamage === undefined) return false
   onDamage(error)
@@ -116,8 +141,9 @@ function tryReportDamage(error: unknown, { onDamage }: WalkOptions): boolean {
 }
 
 /**
- * Visits children of the lowest level until a group is full, the round is over, or a branch is the
- * new lowest level. Returns what is to be thrown once the group was handed on.
+ * Visits children of the deepest level until the group is full, the fetched batch is used up, or
+ * the walk descends into a branch. Returns the error, if any, that the caller must throw after it
+ * has yielded the group.
  */
 async function fillGroup(
   pages: PageFile,
@@ -174,7 +200,7 @@ async function fetchNextBatch(pages: PageFile, level: WalkLevel): Promise<void> 
   level.fetchedEnd = from + size
   if (level.fetchedEnd >= level.children.length) return
   level.prefetch = startFetch(level.fetchedEnd)
-  level.prefetch.catch(() => {}) // Seen when the round is due.
+  level.prefetch.catch(() => {}) // A failure is reported later, when the batch is awaited.
 }
 
 function markVisited(pages: PageFile, { header, offset }: PageBlock, visitedPages: PageSet): void {
@@ -194,7 +220,7 @@ function parseLeaf(
   const { header, data, offset } = block
   const { holdsBuckets } = options
   const leaf = new Leaf({ data, count: header.count, offset, holdsBuckets }, pages.corruptionError)
-  // Only a tree that is one leaf may be empty.
+  // A leaf may be empty only if it is the root of its tree.
   if (leaf.count === 0 && child.lowerBound !== undefined) {
     throw pages.corruptionError(offset + 10, 'at least one element', 'none')
   }
@@ -212,7 +238,9 @@ export const leafKeySlice = (leaf: Leaf, index: number): KeySlice => ({
   end: leaf.valueStart(index),
 })
 
-/** The children of a branch whose own place in the tree nobody asks about. */
+/**
+ * Returns the children of a branch without checking its keys against the bounds from its parent.
+ */
 export function branchChildren(pages: PageFile, block: PageBlock): ChildRef[] {
   const unboundedPage = { id: block.header.id, lowerBound: undefined, upperBound: undefined }
   const options = { visitedPages: new PageSet(0), holdsBuckets: false, isStrict: true }
@@ -311,7 +339,10 @@ function checkUpperBound(
   throw pages.corruptionError(offset, "a key below the parent's next", 'a higher or equal key')
 }
 
-/** Below zero: `one` comes first; zero: they are equal. */
+/**
+ * Compares two keys in byte order. The result is negative if `a` sorts first, zero if they are
+ * equal, and positive otherwise.
+ */
 export function compareKeySlices(a: KeySlice, b: KeySlice): number {
   const commonLength = Math.min(a.end - a.start, b.end - b.start)
   for (let index = 0; index < commonLength; index++) {

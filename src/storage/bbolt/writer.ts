@@ -1,11 +1,11 @@
-// writer.ts: writes a whole bbolt file in one pass, front to back but for the two metas. What goes
-// where is layout.ts's decision and depends on lengths alone. So a reader that can only be fed from
-// the front (a snapshot on the wire) gets the metas first, after a pass over the lengths, and a
-// file gets them last; the bytes are the same.
+// This module writes a complete bbolt file in one sequential pass, apart from the two meta pages.
+// `TreeLayout` assigns items to pages using only their sizes. A stream, such as a snapshot sent
+// over the network, can therefore get the meta pages first, after an extra pass over the sizes,
+// while a file gets them last. The bytes are the same in both cases.
 //
-// Memory: a chunk or two, the items of the leaf that is being filled, and the first keys of pages
-// that have no parent yet. Other work runs between chunks and every thousand items, so that a
-// server goes on serving while it writes its state.
+// Memory use is limited to one or two chunks, the items of the current leaf, and the first keys of
+// the pages that have no parent yet. The writer yields to the event loop between chunks and about
+// every thousand items, so that a server keeps handling requests while it writes its state.
 import assert from 'node:assert'
 import path from 'node:path'
 import { setImmediate } from 'node:timers/promises'
@@ -20,19 +20,24 @@ import { bucketHeaderSize, defaultPageSize, type Item } from './page.js'
 export type { Item } from './page.js'
 
 /**
- * Items in ascending key order, held in memory. planDatabase() iterates them twice and both times
- * must see the same; the other functions iterate once. Buckets come in ascending order of name.
+ * A bucket whose items are in memory, in ascending key order. `planDatabase` iterates over the
+ * items twice and must see the same ones both times; the other functions iterate once. Buckets must
+ * be passed in ascending order of name.
  */
 export interface Bucket {
   readonly name: string
   readonly items: Iterable<Item>
-  /** In a file that is added to: what the bucket has there already, in front of `items`. */
+  /**
+   * When appending to a file, the right edge of the bucket's existing tree, after which `items` are
+   * added.
+   */
   readonly edge?: TreeEdge
 }
 
 /**
- * Items in ascending key order, read from elsewhere in batches, each of which has to be good only
- * until the next one is asked for. Whole leaves of another file are copied faster than their items.
+ * A bucket whose items are streamed in batches, in ascending key order. A batch has to stay valid
+ * only until the next one is requested. It may contain whole leaves of another file, which are
+ * faster to copy than their individual items.
  */
 export interface BucketStream {
   readonly name: string
@@ -40,34 +45,40 @@ export interface BucketStream {
 }
 
 export interface WriteOptions {
-  /** Default 4096. Other sizes are for tests. */
+  /** The page size, 4096 by default. Other sizes are used only in tests. */
   pageSizeBytes?: number
   /**
-   * Lets other work run, every millisecond or so. What it throws ends the writing. Default: a turn
-   * of the event loop.
+   * Called about every millisecond to let other work run. If it throws, the write is aborted. By
+   * default it waits for one turn of the event loop.
    */
   pause?: () => Promise<void>
   /**
-   * Written between two syncs. Who syncs another file of the disk meanwhile waits for so much.
-   * Default: 16 MiB, which costs no time.
+   * The number of bytes to write between two syncs. A concurrent sync of another file on the same
+   * disk may have to wait for this much data. The default of 16 MiB does not slow down the write.
    */
   syncBytes?: number
 }
 
 interface PlannedDatabase {
   readonly sizeBytes: number
-  /** The file front to back, in chunks of whole pages; each may be kept. Once only. */
+  /**
+   * Yields the file from start to end in chunks of whole pages, which the caller may keep. It can
+   * be called only once.
+   */
   chunks(): AsyncGenerator<Buffer, void, void>
 }
 
-/** Items between two pauses: about a millisecond of work when they are small. */
+/** The number of items between two pauses, which is about a millisecond of work for small items. */
 const itemsPerPause = 1024
 
 const defaultSyncBytes = 16 * 1024 * 1024
 
 const nextTurn = async (): Promise<void> => setImmediate()
 
-/** Computes the layout from lengths alone, so that size and metas are known before any page. */
+/**
+ * Computes the layout from item sizes alone, so that the file size and the meta pages are known
+ * before any page is built.
+ */
 export async function planDatabase(
   buckets: readonly Bucket[],
   options: WriteOptions = {},
@@ -85,7 +96,7 @@ export async function planDatabase(
   }
 }
 
-/** Writes a database into an empty file, metas last. Does not sync. */
+/** Writes a database into an empty file, with the meta pages last. It does not do a final sync. */
 export async function writeDatabase(
   handle: FileHandle,
   buckets: readonly (Bucket | BucketStream)[],
@@ -98,9 +109,9 @@ export async function writeDatabase(
 }
 
 /**
- * Writes what the builder makes of the buckets to its place in the file; returns where that ends.
- * What has gathered goes to the disk now and then: the sync at the end is short, and whoever syncs
- * another file meanwhile does not wait for all of this one.
+ * Builds the pages for `buckets`, writes them at their file offsets and returns the end offset. It
+ * syncs periodically, so that the final sync is short and a concurrent sync of another file does
+ * not wait for all of this one.
  */
 export async function writePages(
   handle: FileHandle,
@@ -110,7 +121,7 @@ export async function writePages(
 ): Promise<number> {
   let position = builder.startBytes
   let syncedPosition = position
-  // One write and one sync are under way while the next chunk is being filled.
+  // One write and one sync can be in flight while the next chunk is being filled.
   let pendingWrite: Promise<void> = Promise.resolve()
   let pendingSync = pendingWrite
   try {
@@ -119,7 +130,9 @@ export async function writePages(
       if (position - syncedPosition >= syncBytes) {
         await pendingSync
         pendingSync = handle.sync()
-        pendingSync.catch(() => {}) // A failure is seen at the next await, which may be a while.
+        // Prevent an unhandled rejection. A failure is reported at the next await, which may be
+        // much later.
+        pendingSync.catch(() => {}) 
         syncedPosition = position
       }
       pendingWrite = handle.write([chunk], position).then(() => builder.reuse(chunk))
@@ -127,7 +140,7 @@ export async function writePages(
       position += chunk.length
     }
   } finally {
-    // The caller may close the file next.
+    // Wait for pending I/O, because the caller may close the file next.
     await Promise.allSettled([pendingWrite, pendingSync])
   }
   await pendingWrite
@@ -137,18 +150,23 @@ export async function writePages(
 
 export interface SaveOptions extends WriteOptions {
   files: Files
-  /** The file takes its place only after this, and not at all if it fails. */
+  /**
+   * The file is renamed into place only after this promise resolves, and not at all if it rejects.
+   */
   after?: Promise<unknown>
 }
 
-/** Writes a database beside `file`, syncs it and renames it into place, lastingly. */
+/**
+ * Atomically and durably replaces `file` with a new database, by syncing a temporary file and
+ * renaming it.
+ */
 export async function saveDatabase(
   file: string,
   buckets: readonly (Bucket | BucketStream)[],
   { after, ...options }: SaveOptions,
 ): Promise<{ sizeBytes: number }> {
   const { files } = options
-  // etcd removes files of this name when it starts, so nothing is left behind for good.
+  // etcd removes files with this name at startup, so a crash leaves no permanent garbage.
   const tempFile = `${file}.tmp.1`
   await files.remove(tempFile)
   try {
@@ -163,7 +181,7 @@ export async function saveDatabase(
   }
 }
 
-/** Writes a database into a file that must not exist, and syncs it. */
+/** Writes a database to a new file and syncs it. The file must not exist yet. */
 export async function createDatabase(
   file: string,
   buckets: readonly (Bucket | BucketStream)[],
@@ -179,7 +197,7 @@ function withDefaults(options: WriteOptions): Required<Omit<WriteOptions, 'syncB
   return { pageSizeBytes: defaultPageSize, pause: nextTurn, ...options }
 }
 
-/** The same decisions as PageBuilder takes, from lengths. */
+/** Computes the meta that `PageBuilder` would produce, using only the item sizes. */
 async function planMeta(
   buckets: readonly Bucket[],
   pageSizeBytes: number,
@@ -203,7 +221,10 @@ async function planMeta(
   return newMeta(pageSizeBytes, tree.root, ids.next)
 }
 
-/** Drives the builder to its end and yields its chunks: the file from page 2 on. */
+/**
+ * Feeds all buckets to `builder` and yields its chunks, which make up the file after the meta
+ * pages.
+ */
 async function* buildChunks(
   builder: PageBuilder,
   buckets: readonly (Bucket | BucketStream)[],

@@ -1,12 +1,12 @@
-// expiry-heap.ts: which lease is due next. A binary heap by time that knows where each lease
-// stands, because a renewal moves one and a revocation takes one out:
+// `ExpiryHeap` is a binary min-heap of lease IDs, ordered by the time at which they are due. It
+// tracks the position of each lease, because a renewal moves a lease and a revocation removes one.
 //
 //     entries   [ 5 | 7 9 | 8 12 10 ]       entries[i] is due no later than entries[2i+1], [2i+2]
 
 interface HeapEntry {
   readonly id: bigint
   dueMs: number
-  /** Index of this entry in the heap. */
+  /** The index of this entry in the heap array. */
   index: number
 }
 
@@ -18,7 +18,7 @@ export class ExpiryHeap {
     return this.#entries.length
   }
 
-  /** Adds the lease, or moves it to another time. */
+  /** Adds a lease, or changes its due time. */
   set(id: bigint, dueMs: number): void {
     const existingEntry = this.#byId.get(id)
     if (existingEntry === undefined) {
@@ -45,7 +45,7 @@ export class ExpiryHeap {
     this.#siftDown(last)
   }
 
-  /** The lease that is due first, if that is not after `nowMs`. */
+  /** Returns the lease with the earliest due time if it is due by `nowMs`, without removing it. */
   peekDue(nowMs: number): bigint | undefined {
     const first = this.#entries[0]
     return first !== undefined && first.dueMs <= nowMs ? first.id : undefined

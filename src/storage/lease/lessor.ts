@@ -1,46 +1,58 @@
-// lessor.ts: leases, their time and their keys.
+// `Lessor` manages leases, their expiry times and their attached keys.
 //
-// Which leases exist, with which TTL, and which keys they hold is replicated: it changes only by
-// entries of the log, alike on every member. Time is not: only the primary (the raft leader) counts
-// down, renews and says what has expired; it then asks for a revocation through the log. On every
-// other member a lease lives forever. A new primary starts all clocks anew, extended by an election
-// timeout, so a change of leader makes leases longer and never shorter.
+// The set of leases, their TTLs and their keys are replicated: they change only through Raft log
+// entries and are identical on every member. Expiry times are not replicated. Only the primary
+// lessor (on the Raft leader) counts down, renews leases and reports expired ones, which are then
+// revoked through the log. On other members, leases never expire. A new primary restarts every
+// countdown and extends it by an election timeout, so a leader change can lengthen a lease but
+// never shorten it.
 //
-// A key belongs to at most one lease, that of its latest put.
+// A key is attached to at most one lease, the one from its latest put.
 import assert from 'node:assert'
 import type { Clock } from '../../platform/clock.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import type { LeaseRecord } from '../schema.js'
 import { ExpiryHeap } from './expiry-heap.js'
 
-/** Above this a TTL in nanoseconds would not fit an int64. */
+/** A larger TTL would overflow an int64 when converted to nanoseconds. */
 const ttlSecondsMax = 9_000_000_000
-/** Leases that one check reports, so that a burst of expiries does not flood the log. */
+/**
+ * The maximum number of leases that one expiry check reports, so that a burst of expiries does not
+ * flood the Raft log.
+ */
 const expiredPerCheckMax = 500
-/** From this many leases on, a new primary spreads what would expire together... */
+/** With at least this many leases, a new primary spreads out those that would expire together. */
 const spreadThreshold = 1000
-/** ...so that at most this many expire within a second: three quarters of what can be revoked. */
+/**
+ * The maximum number of expiries per second after spreading, which is three quarters of the
+ * revocation rate.
+ */
 const spreadPerSecond = 750
-/** What is left of a lease that does not count down: the nanoseconds of an int64, as etcd says. */
+/**
+ * The remaining TTL reported for a lease that is not counting down. As in etcd, it is the maximum
+ * int64 of nanoseconds, in seconds.
+ */
 const foreverSeconds = 9_223_372_036
-/** How often the remaining time of a long lease is worth an entry of the log. */
+/** How often the remaining TTL of a long lease is checkpointed to the Raft log. */
 const checkpointIntervalMs = 5 * 60_000
-/** Checkpoints that one entry carries. */
+/** The maximum number of lease checkpoints in one log entry. */
 const checkpointsMax = 1000
 
 export interface LessorOptions {
   clock: Pick<Clock, 'now'>
   minTtlSeconds: number
-  /** Deletes these keys, which come in byte order, in one transaction. */
+  /** Deletes the keys in one transaction. They are passed in byte order. */
   deleteKeys: (keys: readonly Buffer[]) => unknown
-  /** An expired lease that was not revoked by then is reported again. */
+  /** The time after which an expired lease that has not been revoked yet is reported again. */
   expiredRetryMs?: number
 }
 
 interface LeaseState {
   readonly id: bigint
   readonly ttlSeconds: number
-  /** Rounded down; -1 when it is over and the revocation has not come yet. */
+  /**
+   * The remaining TTL, rounded down, or -1 if the lease has expired but has not been revoked yet.
+   */
   readonly remainingSeconds: number
   readonly keys: Buffer[]
 }
@@ -50,7 +62,10 @@ export interface LeaseCheckpoint {
   readonly remainingTtlSeconds: number
 }
 
-/** The shortest TTL: one and a half elections, since a leader that fails must not cost a lease. */
+/**
+ * Returns the minimum TTL, which is one and a half election timeouts, so that a leader failure does
+ * not cause a lease to expire.
+ */
 export function minTtlSeconds(timing: {
   electionTimeoutMs: number
   heartbeatIntervalMs: number
@@ -63,15 +78,18 @@ export function minTtlSeconds(timing: {
 class Lease {
   readonly id: bigint
   readonly ttlSeconds: number
-  /** What remained at the last checkpoint; 0: none, or renewed since. */
+  /**
+   * The remaining TTL at the last checkpoint, or 0 if there was no checkpoint or the lease has been
+   * renewed since.
+   */
   remainingTtlSeconds: number
-  /** A checkpoint is on its way through the log, or got lost there. */
+  /** True if a checkpoint has been proposed but not applied. The proposal may have been lost. */
   isCheckpointing = false
-  /** On the lessor's clock; infinite unless this member is primary. */
+  /** The expiry time on the lessor's clock. It is infinite unless this member is the primary. */
   expiresMs = Number.POSITIVE_INFINITY
-  /** As latin1 strings, which sort like bytes. */
+  /** The attached keys as Latin-1 strings, which sort in byte order. */
   readonly keys = new Set<string>()
-  /** Renewals that wait for the revocation of this expired lease. */
+  /** The renewals that are waiting for this expired lease to be revoked. */
   readonly renewalWaiters: (() => void)[] = []
 
   constructor({ id, ttlSeconds, remainingTtlSeconds }: LeaseRecord) {
@@ -80,6 +98,10 @@ class Lease {
     this.remainingTtlSeconds = remainingTtlSeconds
   }
 
+  /**
+   * The TTL that a countdown starts from: the checkpointed remaining TTL if there is one, or else
+   * the full TTL.
+   */
   get countdownSeconds(): number {
     return this.remainingTtlSeconds > 0 ? this.remainingTtlSeconds : this.ttlSeconds
   }
@@ -109,12 +131,18 @@ export class Lessor {
     return this.#byId.has(id)
   }
 
-  /** @throws EtcdError for a TTL that no grant would accept */
+  /**
+   * Validates the TTL of a grant request.
+   * @throws EtcdError leaseTtlTooLarge if the TTL exceeds the maximum.
+   */
   checkTtl(ttlSeconds: number): void {
     if (ttlSeconds > ttlSecondsMax) throw new EtcdError('leaseTtlTooLarge')
   }
 
-  /** Too short a TTL, also zero and below, becomes the shortest one. */
+  /**
+   * Creates a lease. A TTL below the minimum, including zero or a negative TTL, is raised to the
+   * minimum.
+   */
   grant(id: bigint, ttlSeconds: number): LeaseRecord {
     assert(id !== 0n, 'the caller chooses the id of a lease')
     this.checkTtl(ttlSeconds)
@@ -122,7 +150,7 @@ export class Lessor {
     return this.#add({ id, ttlSeconds, remainingTtlSeconds: 0 })
   }
 
-  /** Deletes the keys of the lease and then the lease. */
+  /** Deletes the lease's keys and then the lease. */
   revoke(id: bigint): void {
     const lease = this.#requireLease(id)
     const keys = [...lease.keys].sort()
@@ -134,7 +162,10 @@ export class Lessor {
     lease.wakeWaiters()
   }
 
-  /** The key now belongs to this lease alone (0: to none). False: there is no such lease. */
+  /**
+   * Attaches the key to lease `id`, or to no lease if `id` is 0, and detaches it from its previous
+   * lease. Returns false if the lease does not exist.
+   */
   attach(id: bigint, key: Buffer): boolean {
     const lease = this.#byId.get(id)
     if (lease === undefined && id !== 0n) return false
@@ -151,9 +182,9 @@ export class Lessor {
   }
 
   /**
-   * Starts the lease's time anew and returns its TTL; undefined: there is no such lease. One that
-   * has expired cannot be saved: the answer waits until its revocation is applied.
-   * @throws EtcdError notLeader when this member is not primary, or stops being it meanwhile
+   * Restarts the lease's countdown and returns its TTL, or undefined if the lease does not exist.
+   * An expired lease cannot be renewed; the call waits until its revocation has been applied.
+   * @throws EtcdError notLeader if this member is not the primary or is demoted while waiting.
    */
   async renew(id: bigint): Promise<number | undefined> {
     for (;;) {
@@ -170,10 +201,11 @@ export class Lessor {
   }
 
   /**
-   * What the log has to say before a renewal, so that no later primary goes on from what was left
-   * before it; undefined: nothing. That includes a checkpoint that is still on its way, and holds
-   * up the next one meanwhile. A lease that has expired keeps its own: it cannot be renewed, and
-   * the next primary would give it all its time again.
+   * Returns the checkpoint that must be committed before a renewal to clear the lease's recorded
+   * remaining TTL, so that a later primary does not resume from the old value. Returns undefined if
+   * there is nothing to clear. It also covers a checkpoint that is still in flight, and postpones
+   * the next one. An expired lease keeps its checkpoint, because it cannot be renewed and the next
+   * primary would otherwise give it its full TTL again.
    */
   prepareCheckpointReset(id: bigint): LeaseCheckpoint | undefined {
     const lease = this.#byId.get(id)
@@ -183,7 +215,10 @@ export class Lessor {
     return { id, remainingTtlSeconds: 0 }
   }
 
-  /** Only a primary knows what remains; elsewhere it is as good as infinite. */
+  /**
+   * Returns the lease's TTLs and keys. Only the primary tracks the remaining TTL; other members
+   * report `foreverSeconds`.
+   */
   timeToLive(id: bigint): LeaseState | undefined {
     const lease = this.#byId.get(id)
     if (lease === undefined) return undefined
@@ -194,12 +229,12 @@ export class Lessor {
     return { id, ttlSeconds, remainingSeconds, keys: keyBuffers }
   }
 
-  /** Ids, those that expire first in front. */
+  /** Returns all lease IDs, earliest expiry first. */
   leases(): bigint[] {
     return this.#sortedByExpiry().map(({ id }) => id)
   }
 
-  /** For the lease bucket. */
+  /** Returns all leases as records for the `lease` bucket. */
   records(): LeaseRecord[] {
     return [...this.#byId.values()].map(({ id, ttlSeconds, remainingTtlSeconds }) => ({
       id,
@@ -208,7 +243,10 @@ export class Lessor {
     }))
   }
 
-  /** Puts what the lease bucket holds in the place of everything; keys are attached afterwards. */
+  /**
+   * Replaces all leases with the records from the `lease` bucket. The caller must attach the keys
+   * afterward.
+   */
   restore(records: Iterable<LeaseRecord>): void {
     for (const lease of this.#byId.values()) lease.wakeWaiters()
     this.#byId.clear()
@@ -218,7 +256,10 @@ export class Lessor {
     for (const record of records) this.#add(record)
   }
 
-  /** This member became leader and has applied all that former leaders committed. */
+  /**
+   * Makes this lessor the primary. Call it once this member is the leader and has applied
+   * everything that earlier leaders committed.
+   */
   promote(extendMs: number): void {
     this.isPrimary = true
     for (const lease of this.#byId.values()) this.#startCountdown(lease, extendMs)
@@ -231,13 +272,17 @@ export class Lessor {
     this.#checkpoints.clear()
     for (const lease of this.#byId.values()) {
       lease.expiresMs = Number.POSITIVE_INFINITY
-      // What is in the log by now is applied before this member is primary again.
+      // Any checkpoint that is in the log by now will be applied before this member can become the
+      // primary again.
       lease.isCheckpointing = false
       lease.wakeWaiters()
     }
   }
 
-  /** Leases to be revoked now. Each is reported once, and again if it is still there later. */
+  /**
+   * Returns the expired leases that should be revoked now. Each is reported once, and again after
+   * `expiredRetryMs` if it still exists.
+   */
   takeExpired(limit = expiredPerCheckMax): bigint[] {
     const { expiredRetryMs = 7000 } = this.#options
     const now = this.#now()
@@ -251,14 +296,17 @@ export class Lessor {
     return ids
   }
 
-  /** Long leases whose remaining time should go through the log now, and to checkpoint(). */
+  /**
+   * Returns the checkpoints that are due for long leases. The caller proposes them to the log and
+   * passes them to `checkpoint()` when they are applied.
+   */
   takeDueCheckpoints(limit = checkpointsMax): LeaseCheckpoint[] {
     const now = this.#now()
     const checkpoints: LeaseCheckpoint[] = []
     while (checkpoints.length < limit) {
       const id = this.#checkpoints.peekDue(now)
       if (id === undefined) break
-      // Again, should the entry of the log not come.
+      // Schedule a retry in case the proposal is lost.
       this.#checkpoints.set(id, now + checkpointIntervalMs)
       const lease = this.#byId.get(id)
       if (lease === undefined || lease.expiresMs <= now) continue
@@ -270,7 +318,10 @@ export class Lessor {
     return checkpoints
   }
 
-  /** What a later primary goes on from, in place of the full TTL; 0 takes it back. */
+  /**
+   * Records the remaining TTL from which a later primary resumes instead of the full TTL. A value
+   * of 0 clears the checkpoint.
+   */
   checkpoint({ id, remainingTtlSeconds }: LeaseCheckpoint): void {
     const lease = this.#requireLease(id)
     lease.remainingTtlSeconds = remainingTtlSeconds
@@ -315,7 +366,10 @@ export class Lessor {
     return [...this.#byId.values()].sort((a, b) => compareNumbers(a.expiresMs, b.expiresMs))
   }
 
-  /** In order of expiry, each lease ends a second or more after the `spreadPerSecond`th before. */
+  /**
+   * Delays expiries so that each lease expires at least a second after the one that is
+   * `spreadPerSecond` positions earlier.
+   */
   #spreadExpiries(): void {
     const leases = this.#sortedByExpiry()
     for (const [i, lease] of leases.entries()) {
@@ -326,5 +380,8 @@ export class Lessor {
   }
 }
 
-/** Not a difference: leases that never expire are equal, yet infinity minus itself is no zero. */
+/**
+ * Subtraction would not work here: leases that never expire must compare as equal, but Infinity -
+ * Infinity is NaN.
+ */
 const compareNumbers = (a: number, b: number): number => (a < b ? -1 : a > b ? 1 : 0)

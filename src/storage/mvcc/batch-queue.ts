@@ -1,32 +1,56 @@
-// batch-queue.ts: the batches of one watch stream between the store, which makes them, and the
-// client, which pulls them. Order in is order out, answers to requests and events alike: that is
-// what puts `created` before the first event and nothing after `canceled`.
+// `BatchQueue` buffers the responses of one watch stream, called batches, between the store and the
+// client. It is a single FIFO for both events and control responses, which guarantees that
+// `created` precedes a watcher's first event and that nothing follows `canceled`.
 //
-// Events that find no room are not queued: the watcher is parked and told from history later.
-// Answers to requests always go in; whoever reads requests waits for whenRoom() between them.
+// Events are not queued when the queue is full; the watcher becomes unsynced and later catches up
+// from history. Control responses are always queued, so the code that reads requests applies
+// backpressure by awaiting `waitForCapacity()` between them.
 import { WatchBatch } from './watch-event.js'
 
-/** Event batches that wait at most, as in etcd; more only grows memory for a slow client. */
+/**
+ * The base limit on queued event batches, as in etcd. A higher limit would only use more memory for
+ * a slow client.
+ */
 const eventBatchesMax = 128
-/** With many watchers so many for each, since one write may concern all of them at once... */
+/**
+ * A stream with many watchers may queue this many batches per watcher, because one write can match
+ * all of them.
+ */
 const batchesPerWatcher = 4
-/** ...as long as what they hold is small. */
+/**
+ * The per-watcher allowance applies only while the queued events are smaller than this in total.
+ */
 const smallBacklogBytes = 1024 * 1024
-/** Less for batches of history, which are large and can be made again when there is room... */
+/**
+ * The lower limit for history batches, which are large and can be rebuilt once the queue has
+ * capacity.
+ */
 const historyBatchesMax = 8
-/** ...but enough that many watchers do not need a round for every eight. */
+/**
+ * A stream with many watchers may queue one history batch per watcher, up to this limit, so that it
+ * does not need a sync round for every eight watchers.
+ */
 const historyBatchesHardMax = 128
-/** With so many event batches waiting, the client gets those of one watcher together... */
+/** Once this many event batches are queued, consecutive batches of the same watcher are merged. */
 const mergeThreshold = 16
-/** ...but no more than this with the first: many clients refuse a message of 4 MiB. */
+/**
+ * The maximum number of bytes to merge into the first batch. It is low because many clients reject
+ * a message of 4 MiB.
+ */
 const mergedBytesMax = 64 * 1024
-/** Where batches come as fast as they are taken, the places of so many are given up together. */
+/**
+ * If the queue never becomes empty, consumed slots are removed from the array in groups of this
+ * size.
+ */
 const consumedSlotsMax = 256
-/** Batches of any kind above which no further request should be read. */
+/** No further request should be read while this many batches of any kind are queued. */
 const batchesMax = 1024
 
 export class BatchQueue {
-  /** Those that wait stand in [first, end). The places are kept: they are needed for each write. */
+  /**
+   * The queued batches occupy the slots [#first, #end). Slots are reused, because every write needs
+   * one.
+   */
   readonly #batches: (WatchBatch | undefined)[] = []
   #first = 0
   #end = 0
@@ -52,13 +76,13 @@ export class BatchQueue {
     )
   }
 
-  /** How many batches of history may be pushed. */
+  /** The number of history batches that may still be pushed. */
   get historyCapacity(): number {
     const perWatcherLimit = Math.min(this.#watcherCount(), historyBatchesHardMax)
     return Math.max(historyBatchesMax, perWatcherLimit) - this.#eventBatches
   }
 
-  /** Events that wait to be taken. */
+  /** The number of queued events. */
   get eventCount(): number {
     const queuedBatches = this.#batches.slice(this.#first, this.#end)
     return queuedBatches.reduce((sum, batch) => sum + (batch?.events.length ?? 0), 0)
@@ -75,7 +99,10 @@ export class BatchQueue {
     if (this.#wakeConsumer !== undefined) this.#wake(this.#wakeConsumer)
   }
 
-  /** The next batch, if there is one now; more than that if many wait. */
+  /**
+   * Removes and returns the next batch, if there is one. If the queue is long, it merges
+   * consecutive batches of the same watcher.
+   */
   take(): WatchBatch | undefined {
     const isBehind = this.#eventBatches >= mergeThreshold
     const first = this.#takeOne()
@@ -112,12 +139,16 @@ export class BatchQueue {
     return batch
   }
 
-  /** `wake` is called once there is a batch, or never will be. One consumer at a time. */
+  /**
+   * Calls `wake` once a batch is available or the queue is closed. Only one consumer may wait at a
+   * time.
+   */
   onceReadable(wake: () => void): void {
     if (this.closed || !this.isEmpty) this.#wake(wake)
     else this.#wakeConsumer = wake
   }
 
+  /** Resolves when the queue has capacity for the responses to further requests, or is closed. */
   waitForCapacity(): Promise<void> {
     if (this.closed || this.#length < batchesMax) return Promise.resolve()
     return new Promise((resolve) => {
@@ -125,7 +156,7 @@ export class BatchQueue {
     })
   }
 
-  /** Drops what is queued: nobody is there to take it. */
+  /** Closes the queue and discards its batches, because the consumer is gone. */
   close(): void {
     this.closed = true
     this.#batches.length = 0
@@ -164,14 +195,14 @@ function batchSizeBytes({ events }: WatchBatch): number {
 }
 
 /**
- * Consumers that have something to take, woken together once the work that made it is done: all
- * that one batch of writes has to tell goes to a client in one piece. A write may concern a
- * thousand of them, so there is one microtask for all and no promise for each.
+ * Wakes the consumers of watch streams together, after the current synchronous work has finished,
+ * so that all events from one batch of writes reach a client at once. One write can affect a
+ * thousand consumers, so they share one microtask instead of having a promise each.
  */
 export class WakeScheduler {
   #pending: (() => void)[] = []
 
-  /** `wake` is called soon, and not now. It must not throw. */
+  /** Schedules `wake` to be called asynchronously. It must not throw. */
   add(wake: () => void): void {
     if (this.#pending.length === 0) Promise.resolve().then(this.#run)
     this.#pending.push(wake)

@@ -1,29 +1,36 @@
-// compaction.ts: removal of what no read can reach any more, a slice at a time.
+// This module implements MVCC compaction: it incrementally removes the records that no read can
+// reach any more.
 //
-// compact(6) moves the compact revision at once; the records go later:
+// `compact(6)` advances the compact revision immediately, and the records are removed later (†
+// marks a tombstone):
 //
 //     before   a: 2 4 6† 9    b: 3       records   [a2 b3 a4 a6† a9]
-//     after    a: 6† 9        b: 3       records   [b3 a6† a9]           next time a6† goes too
+//     after    a: 6† 9        b: 3       records   [b3 a6† a9]     the next compaction removes a6†
 //
-// A job walks the records from the oldest to the newest while writes go on appending to the same
-// list; what it keeps collects in a new list, which takes the place of the old one when the walk
-// has caught up. Whoever iterates the old list keeps an unchanged view. On its way the job computes
-// the hash at its revision, which HashKV answers from then on; but only if the compaction before
-// was through when this one was asked for, as in etcd. One that a restart goes on with may find a
-// part of its records gone, and its hash would accuse this member of corruption.
+// A job scans the records from oldest to newest while writes keep appending to the same list. It
+// collects the retained records in a new list, which replaces the old one when the scan reaches the
+// end. Code that is iterating over the old list keeps an unchanged view.
+//
+// During the scan the job also computes the hash at its revision, which HashKV returns from then
+// on. As in etcd, it does so only if the previous compaction had finished when this one was
+// requested. A job that is resumed after a restart stores no hash either: some of its records may
+// already be gone, and the hash would falsely indicate that this member is corrupt.
 import { CompactionHashes, RevisionHasher } from './hash.js'
 import type { StoredRecord } from './key-index.js'
 import { allocateInBlock } from './slab.js'
 import { bucketItemBytes, type StoreState } from './store-state.js'
 
-/** Records a step looks at by default: a millisecond or two, so that requests get their turn. */
+/**
+ * The default number of records per step. A step takes a millisecond or two, so requests are not
+ * delayed.
+ */
 export const recordsPerStep = 2000
 
 export class Compactor {
   readonly hashes = new CompactionHashes()
   readonly #state: StoreState
   readonly #jobs: CompactionJob[] = []
-  /** Everything that a compaction at this revision removes is gone. */
+  /** The revision of the last compaction whose records have all been removed. */
   finishedRevision: number
   #holdCount = 0
 
@@ -32,19 +39,25 @@ export class Compactor {
     this.finishedRevision = finishedRevision
   }
 
-  /** -1: none. Invariant: finishedRevision <= scheduledRevision. */
+  /**
+   * The revision of the last scheduled compaction, or -1 if there was none. Invariant:
+   * finishedRevision <= scheduledRevision.
+   */
   get scheduledRevision(): number {
     return this.#jobs.at(-1)?.revision ?? this.finishedRevision
   }
 
-  /** `isResumed`: an earlier life of the member has begun with it. */
+  /**
+   * Queues a compaction job. `isResumed` means that the compaction was started before the member
+   * restarted.
+   */
   schedule(revision: number, { isResumed = false } = {}): void {
     const previousRevision = this.scheduledRevision
     const storesHash = !isResumed && this.#jobs.length === 0
     this.#jobs.push(new CompactionJob(this.#state, { revision, previousRevision, storesHash }))
   }
 
-  /** Nothing is removed until the function that this returns is called. */
+  /** Suspends the removal of records until the returned function is called. */
   hold(): () => void {
     this.#holdCount++
     return () => {
@@ -52,7 +65,7 @@ export class Compactor {
     }
   }
 
-  /** One slice of work; false when nothing is left to do. */
+  /** Processes up to `count` records. Returns false if no work remains. */
   step(count: number): boolean {
     const job = this.#jobs[0]
     if (job === undefined) return false
@@ -66,7 +79,7 @@ export class Compactor {
   }
 }
 
-/** Removes at once what a compaction lets go, from a state that nobody reads yet. */
+/** Compacts `state` synchronously. The state must not have any readers yet. */
 export function compactSync(state: StoreState, revision: number): void {
   new CompactionJob(state, { revision, previousRevision: -1, storesHash: false }).step(
     state.records.length,
@@ -75,7 +88,7 @@ export function compactSync(state: StoreState, revision: number): void {
 
 interface JobOptions {
   revision: number
-  /** Compact revision before; -1: none. */
+  /** The previous compact revision, or -1 if there was none. */
   previousRevision: number
   storesHash: boolean
 }
@@ -95,11 +108,11 @@ class CompactionJob {
     this.hasher = new RevisionHasher({ hashRevision: revision, compactRevision: previousRevision })
   }
 
-  /** Looks at that many records; true when the last one was among them. */
+  /** Processes up to `count` records. Returns true when the job has reached the last record. */
   step(count: number): boolean {
     const { records } = this.#state
     const end = Math.min(this.#nextIndex + count, records.length)
-    // Below the length, so there is one.
+    // The index is less than `records.length`, so the element exists.
     for (; this.#nextIndex < end; this.#nextIndex++)
       this.#visit(records[this.#nextIndex] as StoredRecord)
     if (end < records.length) return false
@@ -132,7 +145,8 @@ class CompactionJob {
     record.release()
     this.#state.bytes -= bucketItemBytes(record)
     const { index } = record
-    // Another index may stand in the tree by now: the key was written again after it was removed.
+    // The tree may hold a different `KeyIndex` by now, if the key was removed and then written
+    // again.
     if (index.isEmpty && this.#state.tree.get(index.key) === index)
       this.#state.tree.remove(index.key)
   }

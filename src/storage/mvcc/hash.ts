@@ -1,25 +1,29 @@
-// hash.ts: HashKV, by which members compare what they hold: CRC-32C over the three bytes `key`,
-// then key and value bytes of each record of the key bucket, in order. Left out are
+// This module computes HashKV, the hash that members use to compare their data. It is a CRC-32C
+// over the three bytes `key`, followed by the key and value of each record in the `key` bucket, in
+// order. These records are excluded:
 //
-//   - records newer than the asked revision;
-//   - records at or before the compact revision which a compaction at the *asked* revision would
-//     not keep, because members may not have removed them yet; but if every key is deleted by
-//     then, those which the compaction that was made has kept;
-//   - a tombstone exactly at the compact revision, which older releases of etcd remove.
+//   - records that are newer than the requested revision;
+//   - records at or before the compact revision that a compaction at the requested revision
+//     would discard, because some members may not have removed them yet (but if every key is
+//     deleted at the requested revision, the records kept by the actual compaction are hashed);
+//   - a tombstone exactly at the compact revision, which older etcd releases remove.
 //
-// The rule holds whether or not the compaction has removed anything so far.
+// The result does not depend on how many records the compaction has removed so far.
 import { crc32c } from '../crc32c.js'
 import { revisionKeySize, tombstoneKeySize } from '../schema.js'
 import type { StoredRecord } from './key-index.js'
 
 export interface RevisionHash {
   readonly hash: number
-  /** The compact revision that the hash was made with; -1: never compacted. */
+  /** The compact revision at the time of hashing, or -1 if the store had never been compacted. */
   readonly compactRevision: number
   readonly hashRevision: number
 }
 
-/** Bytes are gathered so that the checksum runs over long pieces; any size gives the same sum. */
+/**
+ * Records are buffered so that the checksum runs over long chunks. The buffer size does not affect
+ * the result.
+ */
 const bufferBytes = 64 * 1024
 const bucketName = Buffer.from('key')
 
@@ -33,7 +37,10 @@ export class RevisionHasher {
     this.#revisions = revisions
   }
 
-  /** Records come in revision order; `isKept`: a compaction at hashRevision would keep this one. */
+  /**
+   * Adds a record. Records must be added in revision order. `isRetained` means that a compaction at
+   * `hashRevision` would keep this record.
+   */
   add(record: StoredRecord, isRetained: boolean): void {
     const { main, tombstone } = record
     const { hashRevision, compactRevision } = this.#revisions
@@ -60,10 +67,13 @@ export class RevisionHasher {
   }
 }
 
-/** Records hashed between two yields: a few milliseconds. */
+/** The number of records to hash between two yields, which takes a few milliseconds. */
 const recordsPerStep = 10_000
 
-/** Hashes records in one pass. No compaction may remove any of them before it is through. */
+/**
+ * Hashes `records` in one pass, yielding periodically. No compaction may remove any of them until
+ * it has finished.
+ */
 export function* hashSteps(
   records: readonly StoredRecord[],
   revisions: { hashRevision: number; compactRevision: number },
@@ -71,12 +81,13 @@ export function* hashSteps(
   const hasher = new RevisionHasher(revisions)
   const { hashRevision, compactRevision } = revisions
   const { length } = records
-  // Nothing old is left out for a compaction at hashRevision if that would keep nothing at all.
+  // If no key exists at `hashRevision`, a compaction there would keep nothing, so the actual
+  // compaction determines which old records are hashed.
   const retentionRevision = (yield* hasLiveKeyAt(records, hashRevision))
     ? hashRevision
     : compactRevision
   for (let i = 0; i < length; i++) {
-    const record = records[i] as StoredRecord // i < length
+    const record = records[i] as StoredRecord // `i < length`, so the element exists.
     if (record.main > hashRevision) break
     const isCompacted = record.main <= compactRevision
     hasher.add(record, !isCompacted || record.index.newestAt(retentionRevision) === record)
@@ -85,14 +96,14 @@ export function* hashSteps(
   return hasher.result()
 }
 
-/** Whether any key exists at a revision. */
+/** Returns whether any key exists at `revision`. */
 function* hasLiveKeyAt(
   records: readonly StoredRecord[],
   revision: number,
 ): Generator<void, boolean, void> {
   const { length } = records
   for (let i = 0; i < length; i++) {
-    const record = records[i] as StoredRecord // i < length
+    const record = records[i] as StoredRecord // `i < length`, so the element exists.
     if (record.main > revision) return false
     if (record.index.at(revision) !== undefined) return true
     if (i % recordsPerStep === recordsPerStep - 1) yield
@@ -100,10 +111,10 @@ function* hasLiveKeyAt(
   return false
 }
 
-/** The hashes that compactions left behind, each at the revision it compacted to. */
+/** The hashes computed by recent compactions, each at that compaction's revision. */
 export class CompactionHashes {
   #hashes: RevisionHash[] = []
-  /** As many as etcd remembers; members compare the newest ones. */
+  /** The number of hashes that etcd keeps. Members compare the newest ones. */
   static readonly #hashesMax = 10
 
   add(hash: RevisionHash): void {
@@ -114,13 +125,16 @@ export class CompactionHashes {
     return this.#hashes.find(({ hashRevision }) => hashRevision === revision)
   }
 
-  /** Oldest first. */
+  /** Returns all stored hashes, oldest first. */
   all(): readonly RevisionHash[] {
     return this.#hashes
   }
 }
 
-/** The bytes of schema.ts's encodeRevision, in place. */
+/**
+ * Writes the same bytes as `encodeRevision` directly into `target`, and returns the offset just
+ * past them.
+ */
 function writeRevisionKey(
   target: Buffer,
   offset: number,

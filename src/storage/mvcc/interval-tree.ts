@@ -1,11 +1,11 @@
-// interval-tree.ts: which intervals [start, end) hold a key, when there are many of them. A treap:
-// a search tree by (start, end) that is a heap by priority, where the priority is a hash of the
-// interval, so that the shape is balanced without chance and the same everywhere. Each node knows
-// the greatest end below it, which is what lets a search skip a subtree that ends too early.
+// `IntervalTree` efficiently finds the intervals [start, end) that contain a key. It is a treap: a
+// search tree by (start, end) that is also a heap by priority. The priority is a hash of the
+// interval, so the tree is balanced without randomness and has the same shape everywhere. Each node
+// stores the greatest end in its subtree, which lets a search skip subtrees that end too early.
 //
 //               [c, f) max z
 //              /            \
-//     [a, b) max b        [d, z) max z         what holds "g"? [a, b) is never looked at
+//     [a, b) max b        [d, z) max z         a search for "g" skips [a, b)
 
 interface Node<T> {
   readonly start: string
@@ -14,7 +14,7 @@ interface Node<T> {
   readonly items: Set<T>
   left: Node<T> | undefined
   right: Node<T> | undefined
-  /** Greatest end in this subtree. */
+  /** The greatest `end` in this subtree. */
   maxEnd: string
 }
 
@@ -45,7 +45,10 @@ function newNode<T>(start: string, end: string, item: T): Node<T> {
   return { start, end, priority, items, left: undefined, right: undefined, maxEnd: end }
 }
 
-/** FNV-1a over the characters, with a last mix so that similar keys differ in the high bits too. */
+/**
+ * Computes FNV-1a over the characters, with a final mix so that similar keys also differ in their
+ * high bits.
+ */
 function hash(text: string, basis: number): number {
   let state = basis
   for (let i = 0; i < text.length; i++) state = Math.imul(state ^ text.charCodeAt(i), 0x01000193)
@@ -102,7 +105,7 @@ function remove<T>(node: Node<T> | undefined, start: string, end: string): Node<
   return updateMaxEnd(node)
 }
 
-/** One tree out of two, all of `left` being before all of `right`. */
+/** Merges two treaps. Every interval in `left` must sort before every interval in `right`. */
 function merge<T>(left: Node<T> | undefined, right: Node<T> | undefined): Node<T> | undefined {
   if (left === undefined || right === undefined) return left ?? right
   if (left.priority > right.priority) {

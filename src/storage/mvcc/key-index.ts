@@ -1,16 +1,17 @@
-// key-index.ts: one record (Stored), and every record of one key in revision order (KeyIndex).
+// This module defines `StoredRecord`, which is one change of one key, and `KeyIndex`, which holds
+// all records of a key in revision order.
 //
-// A life (etcd says generation) opens with a put and ends with a delete, marked †:
+// A generation of a key starts with a put and ends with a delete, whose tombstone is marked †:
 //
 //     put@2 put@4 delete@6 put@9     older = [2 4 6†]  latest = 9
 //
-// A read at 5 finds 4, a read at 7 finds nothing, a read at 9 finds 9. Most keys have one record
-// and most reads want the latest, so it stands apart from the list of older ones.
-// Invariant: revisions rise through `older` and on to `latest`; a record of version 1 follows
-// nothing or a tombstone.
+// A read at revision 5 finds 4, a read at 7 finds nothing, and a read at 9 finds 9. Most keys have
+// one record and most reads need the latest, so it is stored separately from the older ones.
+// Invariant: revisions ascend through `older` to `latest`, and a record with version 1 is either
+// the first record or follows a tombstone.
 //
-// Keys are kept as latin1 strings: one character a byte, which the engine stores in one byte and
-// compares like memcmp, several times faster than Buffer.compare.
+// Keys are stored as Latin-1 strings. V8 stores those with one byte per character and compares them
+// like memcmp, several times faster than `Buffer.compare`.
 
 import { varintSize } from '../../protocol/etcd/varint.js'
 import {
@@ -32,16 +33,16 @@ interface RecordFields {
 }
 
 /**
- * One change of one key. There may be millions, so what its bytes say is read from them when
- * somebody asks: with those facts as fields a record took half as much again of V8's heap.
+ * One change of one key. A store can have millions of records, so most properties are decoded from
+ * the record's bytes on access. Storing them as fields increased a record's V8 heap usage by half.
  */
 export class StoredRecord {
-  /** The key's records, this one among them until a compaction drops it. */
+  /** The history of this record's key. It contains this record until a compaction removes it. */
   readonly index: KeyIndex
   readonly main: number
-  /** Twice the sub-revision, and one more for a tombstone. */
+  /** The sub-revision times two, plus one if the record is a tombstone. */
   private readonly subAndTombstone: number
-  /** Length of the encoded KeyValue. */
+  /** The length of the encoded `KeyValue`. */
   readonly size: number
   private block: SlabBlock
   private offset: number
@@ -63,12 +64,12 @@ export class StoredRecord {
     return this.subAndTombstone % 2 === 1
   }
 
-  /** 0 for a tombstone. */
+  /** The revision at which the key was created, or 0 for a tombstone. */
   get createRevision(): number {
     return decodeCreateRevision(this.fieldBytes)
   }
 
-  /** 1 when created, one more with each put; 0 for a tombstone. */
+  /** The key's version, which starts at 1 and increases with each put. It is 0 for a tombstone. */
   get version(): number {
     return decodeVersion(this.fieldBytes)
   }
@@ -77,7 +78,7 @@ export class StoredRecord {
     return decodeLeaseId(this.fieldBytes)
   }
 
-  /** The key as a latin1 string; every record of a key has the same one. */
+  /** The key as a Latin-1 string, which all records of the key share. */
   get keyText(): string {
     return this.index.key
   }
@@ -99,23 +100,26 @@ export class StoredRecord {
     return { bytes: this.block.bytes, start, end: offset + this.size }
   }
 
-  /** The canonical mvccpb.KeyValue, a view; a tombstone has its key alone. */
+  /** A view of the canonical `mvccpb.KeyValue` encoding. A tombstone contains only its key. */
   get encoded(): Buffer {
     return this.block.bytes.subarray(this.offset, this.offset + this.size)
   }
 
-  /** Size of the encoded bytes before the value and the lease. */
+  /** The size of the encoded fields that precede the value and the lease. */
   get headSize(): number {
     return valueFieldOffset(this.fieldBytes) - this.offset
   }
 
-  /** Copies the encoded bytes without making a view; returns the offset behind them. */
+  /**
+   * Copies the encoded bytes to `target` without creating a view, and returns the offset just past
+   * them.
+   */
   copyTo(target: Buffer, targetOffset: number, size = this.size): number {
     this.block.bytes.copy(target, targetOffset, this.offset, this.offset + size)
     return targetOffset + size
   }
 
-  /** A compaction drops this record; its block may become worth leaving. */
+  /** Marks this record's bytes as unused, which may make its block sparse enough to evacuate. */
   release(): void {
     this.block.liveBytes -= this.size
   }
@@ -128,7 +132,7 @@ export class StoredRecord {
     return this.block
   }
 
-  /** Moves the bytes to a block with room, so that the old one can go. */
+  /** Moves the bytes to space allocated in another block, so that the old block can be freed. */
   moveTo(block: SlabBlock, offset: number): void {
     this.copyTo(block.bytes, offset)
     this.release()
@@ -137,13 +141,19 @@ export class StoredRecord {
   }
 }
 
-/** Up to here a list of older records is made anew for each, so that it has no room to spare. */
+/**
+ * Up to this length, the `older` array is reallocated on every append so that it has no unused
+ * capacity.
+ */
 const exactCapacityMax = 16
 
 export class KeyIndex {
   readonly key: string
   latest: StoredRecord | undefined
-  /** One without a list around it: most keys that were changed at all were changed once. */
+  /**
+   * The records before `latest`. A single record is stored without an array, because most modified
+   * keys are modified only once.
+   */
   private older: StoredRecord | StoredRecord[] | undefined
 
   constructor(key: string) {
@@ -159,7 +169,7 @@ export class KeyIndex {
     return this.latest !== undefined && !this.latest.tombstone
   }
 
-  /** The record must be newer than all others. */
+  /** Appends a record, which must be newer than all existing ones. */
   append(record: StoredRecord): void {
     const { latest, older } = this
     this.latest = record
@@ -170,7 +180,7 @@ export class KeyIndex {
     else older.push(latest)
   }
 
-  /** The newest record at or before a revision, be it a tombstone. */
+  /** Returns the newest record at or before revision `main`, even if it is a tombstone. */
   newestAt(main: number): StoredRecord | undefined {
     const { latest, older } = this
     if (latest === undefined || latest.main <= main) return latest
@@ -178,19 +188,19 @@ export class KeyIndex {
     return older !== undefined && older.main <= main ? older : undefined
   }
 
-  /** The key's state at a revision; undefined if it does not exist then. */
+  /** Returns the key's record as of revision `main`, or undefined if the key did not exist then. */
   at(main: number): StoredRecord | undefined {
     const record = this.newestAt(main)
     return record === undefined || record.tombstone ? undefined : record
   }
 
-  /** Visits records of `main` and later, oldest first, until `visit` answers false. */
+  /** Visits the records from revision `main` on, oldest first, until `visit` returns false. */
   visitSince(main: number, visit: (record: StoredRecord) => boolean): void {
     const { latest } = this
     if (latest === undefined || latest.main < main) return
     const older = this.olderList
     for (let i = revisionLowerBound(older, main); i < older.length; i++) {
-      if (!visit(older[i] as StoredRecord)) return // i < length
+      if (!visit(older[i] as StoredRecord)) return // `i < older.length`, so the element exists.
     }
     visit(latest)
   }
@@ -207,9 +217,10 @@ export class KeyIndex {
   }
 
   /**
-   * Forgets what no read at `main` or later needs: all but the newest record at or before it, and
-   * that one too if it is a tombstone older than `main`. A tombstone exactly at `main` stays until
-   * the next compaction, so that a watcher which starts there sees the deletion.
+   * Removes the records that no read at revision `main` or later needs. Of the records at or before
+   * `main`, only the newest is kept, unless it is a tombstone older than `main`. A tombstone
+   * exactly at `main` stays until the next compaction, so that a watcher that starts there sees the
+   * deletion.
    */
   compact(main: number): void {
     const isObsolete = (record: StoredRecord) => record.tombstone && record.main < main
@@ -230,28 +241,34 @@ export class KeyIndex {
 }
 
 /**
- * The two numbers that name one change. `main` counts the transactions that changed something (an
- * empty store is at 1, the first write makes 2); `sub` counts the changes within one transaction
- * from 0. Records, events and the key bucket all stand in this order.
+ * Identifies one change. `main` counts the transactions that changed something (an empty store is
+ * at 1, and the first write is 2). `sub` counts the changes within a transaction, starting at 0.
+ * Records, events and the `key` bucket are all sorted in this order.
  */
 export interface Revision {
   readonly main: number
   readonly sub: number
 }
 
-/** Below zero: a is the older one; zero: the same change. */
+/**
+ * Returns a negative number if `a` is older than `b`, zero if they are the same change, and a
+ * positive number otherwise.
+ */
 export function compareRevisions(a: Revision, b: Revision): number {
   return a.main - b.main || a.sub - b.sub
 }
 
-/** Index of the first element of at least revision `main`, in a list in revision order. */
+/**
+ * Returns the index of the first element whose revision is at least `main`. `list` must be in
+ * revision order.
+ */
 export function revisionLowerBound(list: readonly Revision[], main: number): number {
   let low = 0
   let high = list.length
   while (low < high) {
     const middle = (low + high) >>> 1
     if ((list[middle] as Revision).main < main)
-      low = middle + 1 // middle < high <= length
+      low = middle + 1 // `middle < high <= list.length`, so the element exists.
     else high = middle
   }
   return low

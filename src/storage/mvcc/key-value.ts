@@ -1,10 +1,10 @@
-// key-value.ts: mvccpb.KeyValue in its canonical form (fields in number order, zero fields left
-// out), written by hand straight into a block. These are the bytes of the key bucket, of HashKV and
-// of every answer, so that a value is encoded once, when it is put.
+// This module encodes and parses `mvccpb.KeyValue` by hand, in its canonical form: fields in
+// ascending order, with zero values omitted. The same bytes serve the `key` bucket, HashKV and
+// every response, so a value is encoded only once, directly into a slab block, when it is put.
 //
 //     0a key  10 create_revision  18 mod_revision  20 version  2a value  30 lease
 //
-// A tombstone is stored with its key alone.
+// A tombstone contains only the key.
 import {
   fieldSize,
   numberFieldSize,
@@ -45,7 +45,7 @@ export function keyValueSize(keySize: number, valueSize: number, fields: KeyValu
   )
 }
 
-/** Writes what keyValueSize() measured; returns the offset behind it. */
+/** Writes a `KeyValue`, whose size `keyValueSize` computes, and returns the offset just past it. */
 export function writeKeyValue(
   target: Uint8Array,
   position: number,
@@ -67,7 +67,7 @@ export function writeTombstone(target: Uint8Array, position: number, key: Uint8A
   return writeBytes(target, position, keyTag, key)
 }
 
-/** The bytes of one record, after its key: [start, end) of a block. */
+/** The range [start, end) of `bytes` that holds a record's fields after the key. */
 export interface FieldBytes {
   readonly bytes: Uint8Array
   readonly start: number
@@ -83,7 +83,7 @@ export function decodeLeaseId(fields: FieldBytes): bigint {
   return position < 0 ? 0n : readLease({ bytes: fields.bytes, offset: position, end: fields.end })
 }
 
-/** [start, end) of the value; empty if there is none. */
+/** Returns the range [start, end) of the value, which is empty if there is no value. */
 export function valueBounds(fields: FieldBytes): [start: number, end: number] {
   const position = findField(fields, valueTag)
   if (position < 0) return [fields.end, fields.end]
@@ -92,7 +92,7 @@ export function valueBounds(fields: FieldBytes): [start: number, end: number] {
   return [cursor.offset, cursor.offset + size]
 }
 
-/** Where value and lease begin, which come last. */
+/** Returns the offset at which the last two fields, the value and the lease, start. */
 export function valueFieldOffset({ bytes, start, end }: FieldBytes): number {
   let position = start
   while (position < end && (bytes[position] as number) < valueTag) {
@@ -103,7 +103,7 @@ export function valueFieldOffset({ bytes, start, end }: FieldBytes): number {
   return position
 }
 
-/** Bytes of the key field, behind which the others begin. */
+/** Returns the encoded size of the key field, which the other fields follow. */
 export const keyFieldSize = (keySize: number): number => bytesFieldSize(keySize)
 
 function decodeNumberField(fields: FieldBytes, tag: number): number {
@@ -113,11 +113,15 @@ function decodeNumberField(fields: FieldBytes, tag: number): number {
     : readNextVarint({ bytes: fields.bytes, offset: position + 1, end: fields.end })
 }
 
-/** Where the field with that tag begins; -1 if it is left out. Tags rise. */
+/**
+ * Returns the offset of the field with this tag, or -1 if it is omitted. It relies on the tags
+ * being in ascending order.
+ */
 function findField({ bytes, start, end }: FieldBytes, tag: number): number {
   let position = start
   while (position < end) {
-    const currentTag = bytes[position] as number // within the block
+    // The offset is within the record, so the byte exists.
+    const currentTag = bytes[position] as number 
     if (currentTag === tag) return position
     if (currentTag > tag) return -1
     if (currentTag === valueTag) {
@@ -134,16 +138,16 @@ function findField({ bytes, start, end }: FieldBytes, tag: number): number {
 }
 
 export interface ParsedKeyValue {
-  /** Where the key stands. */
+  /** The start offset of the key; `keyEnd` is its end offset. */
   readonly keyStart: number
   readonly keyEnd: number
   readonly fields: KeyValueFields
 }
 
 /**
- * Reads the record of the key bucket that stands in `bytes` from `start` to `end`. Only canonical
- * bytes pass: what etcd and this store write, and the one form of which HashKV has the same opinion
- * everywhere.
+ * Parses the `KeyValue` between the offsets `start` and `end` of `bytes`. Returns undefined unless
+ * the encoding is canonical. etcd and this store write only that form, and HashKV gives the same
+ * result everywhere only for that form.
  */
 export function parseKeyValue(
   bytes: Uint8Array,
@@ -158,7 +162,8 @@ export function parseKeyValue(
   const version = readNumberField(cursor, versionTag)
   const valueSize = skipBytes(cursor, valueTag)
   const lease = readLease(cursor)
-  // A number too large for its type, a wrong order, an explicit zero or a cut all change the size.
+  // An out-of-range number, misordered fields, an explicit zero and truncation all cause a size
+  // mismatch.
   if (!isSafeInteger(createRevision) || !isSafeInteger(modRevision) || !isSafeInteger(version))
     return undefined
   const fields = { createRevision, modRevision, version, lease }
@@ -183,7 +188,7 @@ function readNumberField(cursor: Cursor, tag: number): number {
 const isAtTag = ({ bytes, offset, end }: Cursor, tag: number): boolean =>
   offset < end && bytes[offset] === tag
 
-/** NaN when it has no end. */
+/** Reads a varint and advances past it. Returns NaN if it is unterminated. */
 function readNextVarint(cursor: Cursor): number {
   const { bytes, offset } = cursor
   const first = bytes[offset]
@@ -197,7 +202,10 @@ function readNextVarint(cursor: Cursor): number {
   return readVarint(bytes, offset, end)
 }
 
-/** How many bytes they are; the offset is behind them then. */
+/**
+ * Skips the length-delimited field with this tag and returns its length, or 0 if the field is
+ * absent.
+ */
 function skipBytes(cursor: Cursor, tag: number): number {
   if (!isAtTag(cursor, tag)) return 0
   cursor.offset++

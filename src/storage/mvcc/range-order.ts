@@ -1,31 +1,36 @@
-// range-order.ts: what a RangeRequest asks for beside the interval: filters by revision, order and
-// limit. The order of steps is etcd's, and locks and elections depend on it: fetch, filter, sort,
-// cut to the limit.
+// This module applies the revision filters, sort order and limit of a `RangeRequest`. The steps run
+// in the same order as in etcd, which locks and elections depend on: fetch, filter, sort, then
+// truncate to the limit.
 import type { RangeRequest } from '../../protocol/etcd/gen/rpc.js'
 import {
   RangeRequest_SortOrder as Order,
   RangeRequest_SortTarget as Target,
 } from '../../protocol/etcd/gen/rpc.js'
 
-/** What pairs are filtered and sorted by. */
+/** The properties of a key-value that filtering and sorting use. */
 export interface SortableKeyValue {
   readonly key: Buffer
   readonly value: Buffer
-  /** Of the last change. */
+  /** The revision of the last modification (`mod_revision`). */
   readonly main: number
   readonly createRevision: number
   readonly version: number
 }
 
-/** How many of the lowest keys the request looks at; 0: all. */
+/**
+ * Returns how many keys, in ascending order, must be fetched for the request. 0 means all of them.
+ */
 export function fetchLimit(request: RangeRequest): number {
   const limit = requestLimit(request)
   const needsSort = request.sort_order !== Order.NONE && !isKeyAscending(request)
-  // One more than asked tells whether there is more. A filter or an order needs the whole range.
+  // Fetching one extra key shows whether there are more. Filtering or sorting needs the whole
+  // range.
   return limit > 0 && !needsSort && revisionFilter(request) === undefined ? limit + 1 : 0
 }
 
-/** `items` are in key order, fetchLimit() of them. */
+/**
+ * Filters, sorts and truncates `items`, which must be in key order and fetched with `fetchLimit`.
+ */
 export function filterSortAndLimit<T extends SortableKeyValue>(
   items: T[],
   request: RangeRequest,
@@ -38,7 +43,7 @@ export function filterSortAndLimit<T extends SortableKeyValue>(
   return { items: more ? sortedItems.slice(0, limit) : sortedItems, more }
 }
 
-/** 0: no limit. */
+/** Returns the request's limit, or 0 if it has none. */
 export const requestLimit = ({ limit }: RangeRequest): number =>
   limit === '0' ? 0 : Math.max(Number(limit), 0)
 
@@ -46,7 +51,7 @@ function isKeyAscending(request: RangeRequest): boolean {
   return request.sort_order === Order.ASCEND && request.sort_target === Target.KEY
 }
 
-/** Undefined: every pair passes. */
+/** Returns the predicate for the request's revision bounds, or undefined if it has no bounds. */
 export function revisionFilter(
   request: RangeRequest,
 ): ((item: Pick<SortableKeyValue, 'main' | 'createRevision'>) => boolean) | undefined {
@@ -75,7 +80,10 @@ export function isInKeyOrder({ sort_target: target, sort_order: order }: RangeRe
   return target === Target.KEY && order !== Order.DESCEND
 }
 
-/** Without an order, a target other than the key still sorts, ascending, as in etcd. */
+/**
+ * Sorts `items` as requested. As in etcd, a sort target other than the key sorts in ascending order
+ * if no order is specified.
+ */
 function sortItems<T extends SortableKeyValue>(items: T[], request: RangeRequest): T[] {
   if (isInKeyOrder(request)) return items
   const compare = comparators[request.sort_target]

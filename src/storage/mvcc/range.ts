@@ -1,35 +1,42 @@
-// range.ts: reads of one key or of an interval, at any revision that is kept.
+// This module reads a single key or a key range from the MVCC store, at any revision that has not
+// been compacted.
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { revisionLowerBound, type StoredRecord } from './key-index.js'
 import type { StoreState } from './store-state.js'
 import { openEnd } from './tree-index.js'
 
 export interface RangeReadOptions {
-  /** 0 or less: the newest. */
+  /** The revision to read at. Zero or less means the latest. */
   readonly revision?: number
-  /** Items wanted; 0 or less: all. */
+  /** The maximum number of items. Zero or less means no limit. */
   readonly limit?: number
-  /** No items, only their number. */
+  /** If true, only the count is returned, with no items. */
   readonly countOnly?: boolean
-  /** The number of keys is not asked for, and may be wrong: reading ends with the last item. */
+  /** If true, reading stops at the last returned item, so `count` may be too low. */
   readonly isUncounted?: boolean
 }
 
 export interface RangeResult {
-  /** In key order. */
+  /** The matching records, in key order. */
   readonly items: StoredRecord[]
-  /** Keys in the interval at that revision, whatever the limit. */
+  /** The number of keys in the range at that revision, regardless of the limit. */
   readonly count: number
 }
 
-/** A key as it is kept: one character a byte. */
+/** Converts a key to the store's internal form, a Latin-1 string with one character per byte. */
 export const keyText = (key: Buffer): string => key.toString('latin1')
 
-/** The end of [key, end) as text; one NUL byte means that there is none. */
+/**
+ * Converts a range end to the store's internal form. A single NUL byte means that the range is
+ * unbounded.
+ */
 export const endText = (end: Buffer): string =>
   end.length === 1 && end[0] === 0 ? openEnd : keyText(end)
 
-/** `current` is the newest revision the reader may see; a write transaction sees its own. */
+/**
+ * Reads `key`, or the range [key, end). `current` is the latest revision that is visible to the
+ * reader; for a write transaction, it includes the transaction's own changes.
+ */
 export function readRange(
   state: StoreState,
   { key, end, current }: { key: Buffer; end: Buffer | undefined; current: number },
@@ -59,7 +66,10 @@ interface Interval {
   readonly end: string
 }
 
-/** The tree counts live keys itself, so the walk may stop at the limit. */
+/**
+ * Reads at the latest revision. The tree maintains counts of live keys, so the scan can stop at the
+ * limit.
+ */
 function readLatest(state: StoreState, { start, end }: Interval, itemsMax: number): RangeResult {
   const items: StoredRecord[] = []
   state.tree.walk(start, end, ({ latest }) => {
@@ -85,7 +95,10 @@ function readAtRevision(
   return { items, count: isTruncated ? countAtRevision(state, interval, at) : items.length }
 }
 
-/** Looks at the keys of the interval or, where these are fewer, at the changes since. */
+/**
+ * Counts the keys in the interval at a past revision. It scans the interval's keys or, if there are
+ * fewer changes since that revision, undoes those changes on the current count.
+ */
 function countAtRevision(
   { tree, records }: StoreState,
   { start, end }: Interval,
@@ -101,7 +114,7 @@ function countAtRevision(
   if (scanBudget >= 0) return count
   count = tree.countLiveIn(start, end)
   for (let i = firstChangeIndex; i < records.length; i++) {
-    const record = records[i] as StoredRecord // i < length
+    const record = records[i] as StoredRecord // `i < records.length`, so the element exists.
     const { keyText: key, tombstone } = record
     if (key < start || key >= end) continue
     if (tombstone) count++

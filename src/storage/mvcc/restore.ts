@@ -1,11 +1,12 @@
-// restore.ts: a store from the key bucket of a db file, read in revision order.
+// `Restorer` rebuilds the MVCC store from the `key` bucket of a database file, which it reads in
+// revision order.
 //
-// The newest revision is the largest one seen, raised to the compact revisions, because a
-// compaction may have removed the very last change. A record with no value at all is the marker
-// which a restore with bumped revisions leaves: it stands for a revision and for no key.
+// The restored revision is the maximum of the last record's revision and the compact revisions,
+// because a compaction may have removed the last change. A record with an empty value is the marker
+// that a snapshot restore with a revision bump leaves; it represents a revision but no key.
 //
-// A file may have many records that a compaction lets go, more than fit into memory together with
-// those that stay. So they are removed while the others are still being read.
+// A file can contain more records that await compaction than fit in memory together with the
+// retained ones, so they are removed while the file is still being read.
 
 import { CorruptionError } from '../errors.js'
 import { decodeRevision, type RevisionKey } from '../schema.js'
@@ -15,43 +16,53 @@ import { type ParsedKeyValue, parseKeyValue, tombstoneSize } from './key-value.j
 import { allocateInBlock } from './slab.js'
 import { appendRecord, newStoreState, type StoreState } from './store-state.js'
 
-/** One item of the key bucket, as it stands in a page: a view of each part would cost more. */
+/**
+ * The location of one item of the `key` bucket within a page. Offsets are cheaper than views of the
+ * key and the value.
+ */
 export interface BucketRecord {
   readonly bytes: Buffer
-  /** Of the revision: 17 bytes, 18 for a tombstone. */
+  /**
+   * The start of the item's key, which is an encoded revision of 17 bytes, or 18 for a tombstone.
+   */
   readonly keyStart: number
-  /** The value follows the key. */
+  /** The start of the value, which is also the end of the key. */
   readonly valueStart: number
   readonly valueEnd: number
 }
 
 export interface RestoreOptions {
-  /** The db file, for the message that refuses it. */
+  /** The path of the database file, for error messages. */
   readonly source: string
-  /** As the meta bucket has them; undefined: never compacted. */
+  /**
+   * The compact revisions from the `meta` bucket, or undefined if the store was never compacted.
+   */
   readonly scheduledCompactRevision?: number | undefined
   readonly finishedCompactRevision?: number | undefined
 }
 
-/** Fewer records are not worth a look. */
+/** The minimum number of new records that justifies a compaction pass. */
 const compactionRecordsMin = 10_000
-/** Of those that were left the last time: so many more may gather. */
+/**
+ * The next pass also waits until the records that survived the last one have grown by this
+ * fraction.
+ */
 const compactionGrowthRatio = 0.25
 
-/** Builds the state record by record, so that a file can be read piece by piece. */
+/** Builds the store state one record at a time, so that the file can be read incrementally. */
 export class Restorer {
   readonly #state = newStoreState()
   readonly #options: RestoreOptions
   #lastRevision: Revision = { main: 0, sub: -1 }
   #recordCount = 0
-  /** Records to gather before the next removal. */
+  /** The number of records at which the next compaction pass runs. */
   #nextCompactionAt = compactionRecordsMin
 
   constructor(options: RestoreOptions) {
     this.#options = options
   }
 
-  /** Records come in revision order; their bytes are copied. */
+  /** Adds a record and copies its bytes. Records must be added in revision order. */
   add(record: BucketRecord): void {
     const revision = decodeRevision(record.bytes, record.keyStart, record.valueStart)
     if (revision === undefined) throw this.#corruptionError(record, '17 or 18 bytes of a revision')
@@ -67,7 +78,7 @@ export class Restorer {
 
   #compactEarly(): void {
     const { scheduledCompactRevision = -1, finishedCompactRevision = -1 } = this.#options
-    // Those that are newer than the compaction all stay.
+    // Records after the compact revision are all retained, so further passes are pointless.
     if (this.#lastRevision.main > scheduledCompactRevision) return
     if (scheduledCompactRevision <= finishedCompactRevision) return
     compactSync(this.#state, scheduledCompactRevision)
@@ -85,7 +96,10 @@ export class Restorer {
     return state
   }
 
-  /** `offset` counts records here: where they stand in the file is known to who reads it. */
+  /**
+   * Creates the error for an invalid record. Its `offset` is the record's index, because only the
+   * caller has the file offset.
+   */
   #corruptionError(
     { bytes, keyStart, valueStart }: BucketRecord,
     expected: string,
@@ -101,7 +115,7 @@ export class Restorer {
   }
 }
 
-/** False if the bytes are not what a store writes. */
+/** Adds a record to `state`. Returns false if its bytes are not valid store output. */
 function addRecord(
   state: StoreState,
   { main, sub, tombstone }: RevisionKey,

@@ -1,21 +1,24 @@
-// slab.ts: where the bytes of records live. A record's bytes are copied out of the request, which
-// is a view of a network buffer, into blocks that many records share: a small value then neither
-// pins a buffer of 64 KiB nor costs an ArrayBuffer of its own.
+// This module is the slab allocator for the bytes of MVCC records. A request is a view of a network
+// buffer, so its bytes are copied into blocks that many records share. A small value then neither
+// pins a 64 KiB buffer nor needs its own ArrayBuffer.
 //
-//     block  [ rec ][ rec ][ dropped ][ rec ][ free ... ]     live = bytes of records still kept
+//     block  [ rec ][ rec ][ dropped ][ rec ][ free ... ]     liveBytes = size of retained records
 //
-// A block goes when the last view of it goes. Compaction moves records out of blocks that are
-// mostly dropped, so what is kept occupies at most about twice its size. Bytes once written never
-// change, hence a view handed out stays valid even after its record has moved.
+// A block is garbage collected with its last view. Compaction moves records out of blocks that are
+// mostly dropped, so the retained records occupy at most about twice their size. Written bytes
+// never change, so a view stays valid even after its record has moved.
 
-/** Large enough that the cost of a block is spread over hundreds of records. */
+/** A block is large enough to amortize its cost over hundreds of records. */
 const blockSizeBytes = 128 * 1024
-/** A record of at least this size gets its own block; at most an eighth of a block is wasted. */
+/**
+ * A record of at least this size gets a dedicated block, so at most an eighth of a shared block is
+ * wasted.
+ */
 const dedicatedBlockBytesMin = blockSizeBytes / 8
 
 export class SlabBlock {
   readonly bytes: Buffer
-  /** End of what is taken. Invariant: 0 <= live <= used <= bytes.length. */
+  /** The end of the allocated bytes. Invariant: 0 <= liveBytes <= usedBytes <= bytes.length. */
   usedBytes = 0
   liveBytes = 0
 
@@ -23,7 +26,10 @@ export class SlabBlock {
     this.bytes = Buffer.allocUnsafeSlow(sizeBytes)
   }
 
-  /** Whether moving the records that are left pays. */
+  /**
+   * Whether less than half of the block is live, so that it is worth moving the remaining records
+   * out.
+   */
   get isSparse(): boolean {
     return this.liveBytes * 2 < this.bytes.length
   }
@@ -32,7 +38,10 @@ export class SlabBlock {
 export class Slab {
   private current = new SlabBlock(0)
 
-  /** A block with room for `sizeBytes` at its `used`; the caller takes them with take(). */
+  /**
+   * Returns a block that has `sizeBytes` of free space. The caller must then claim the space with
+   * `allocateInBlock`.
+   */
   blockFor(sizeBytes: number): SlabBlock {
     if (sizeBytes >= dedicatedBlockBytesMin) return new SlabBlock(sizeBytes)
     if (this.current.usedBytes + sizeBytes > this.current.bytes.length) {
@@ -41,13 +50,16 @@ export class Slab {
     return this.current
   }
 
-  /** Whether new records go into that block: it is sparse because it is young. */
+  /**
+   * Returns whether new records are still being added to `block`. Such a block is sparse only
+   * because it is not full yet.
+   */
   isFilling(block: SlabBlock): boolean {
     return block === this.current
   }
 }
 
-/** Takes that many bytes of a block and says where they start. */
+/** Allocates `sizeBytes` in `block` and returns their offset. */
 export function allocateInBlock(block: SlabBlock, sizeBytes: number): number {
   const offset = block.usedBytes
   block.usedBytes += sizeBytes

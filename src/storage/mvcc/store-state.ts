@@ -1,6 +1,6 @@
-// store-state.ts: what a store is made of, shared by the files that read, write, hash and compact
-// it. The two indexes always hold the same records, except that a compaction under way has already
-// taken out of `tree` what is still in `records`.
+// `StoreState` holds the data of an MVCC store, and is shared by the modules that read, write, hash
+// and compact it. `tree` and `records` always index the same records, except that a running
+// compaction removes them from `tree` first.
 
 import { revisionKeySize, tombstoneKeySize } from '../schema.js'
 import type { StoredRecord } from './key-index.js'
@@ -10,13 +10,19 @@ import { TreeIndex } from './tree-index.js'
 export interface StoreState {
   readonly tree: TreeIndex
   readonly slab: Slab
-  /** In revision order; only ever appended to. A compaction puts a new list in its place. */
+  /**
+   * All records in revision order. The array is append-only; a compaction replaces it with a new
+   * one.
+   */
   records: StoredRecord[]
-  /** Main revision of the newest change; 1 when nothing was ever written. */
+  /** The main revision of the latest change, or 1 if nothing has been written. */
   revision: number
-  /** Oldest revision that can be read; -1: never compacted. Invariant: <= revision. */
+  /**
+   * The oldest readable revision, or -1 if the store was never compacted. Invariant:
+   * compactRevision <= revision.
+   */
   compactRevision: number
-  /** Size of all records as items of the key bucket. */
+  /** The total size of all records as items of the `key` bucket. */
   bytes: number
 }
 
@@ -36,24 +42,31 @@ export function appendRecord(state: StoreState, record: StoredRecord): void {
   state.bytes += bucketItemBytes(record)
 }
 
-/** What a record takes in the key bucket, its key included. */
+/** Returns the size of a record in the `key` bucket, including its revision key. */
 export function bucketItemBytes({ tombstone, size }: StoredRecord): number {
   return (tombstone ? tombstoneKeySize : revisionKeySize) + size
 }
 
+/**
+ * The estimated memory use of a store. The `deletion…` fields are the additional memory that
+ * deleting every key would need.
+ */
 export interface StoreMemory {
-  /** In V8's heap. */
+  /** The estimated number of bytes on the V8 heap. */
   readonly heapBytes: number
-  /** In buffers. */
+  /** The number of bytes in buffers, outside the V8 heap. */
   readonly bufferBytes: number
   readonly deletionHeapBytes: number
   readonly deletionBufferBytes: number
 }
 
-/** Of V8's heap: a key's entry in both indexes and the head of its text; and a record. */
+/**
+ * The estimated V8 heap cost of a key (its entries in both indexes and its string header) and of a
+ * record.
+ */
 const keyHeapBytes = 150
 const recordHeapBytes = 90
-/** A tombstone beside its key. */
+/** The size of an encoded tombstone, excluding its key. */
 const tombstoneOverheadBytes = 4
 
 export function estimateMemory({ tree, records, bytes }: StoreState): StoreMemory {
@@ -62,7 +75,7 @@ export function estimateMemory({ tree, records, bytes }: StoreState): StoreMemor
   return {
     heapBytes: size * keyHeapBytes + totalKeyLength + records.length * recordHeapBytes,
     bufferBytes: bytes,
-    // The record, and its place in the answer and in the list of changes.
+    // Each deletion needs a record, a slot in the response and a slot in the list of changes.
     deletionHeapBytes: liveCount * (recordHeapBytes + 16),
     deletionBufferBytes: liveCount * (averageKeySize + tombstoneOverheadBytes),
   }

@@ -1,17 +1,17 @@
-// store.ts: the multi-version store: every revision of every key, in memory.
+// `Store` is the MVCC key-value store. It keeps every revision of every key in memory.
 //
-// Records stand twice: by key (TreeIndex of KeyIndex) for reads, and in revision order (`records`)
-// for watch history, HashKV and the checkpoint. Both lists share the Stored objects. Everything is
-// synchronous; a write transaction runs from begin() to end() without a pause, so no reader sees
-// half of one.
+// Records are indexed twice: by key (a `TreeIndex` of `KeyIndex` objects) for reads, and in
+// revision order (`records`) for watch history, HashKV and checkpoints. Both indexes share the
+// `StoredRecord` objects. All operations are synchronous. A write transaction runs from `begin()`
+// to `end()` without yielding, so no reader sees a partial one.
 //
-//     tree     a: [2 5†]   b: [3 6]          records   [a@2 b@3 a@5† b@6]
+//     tree     a: [2 5†]   b: [3 6]          records   [a@2 b@3 a@5† b@6]       † = tombstone
 //
-// A record carries its lease, and that is all the store knows of leases.
+// Each record contains its lease ID; the store has no other involvement with leases.
 //
-// What every put and range runs through (this file, key-index, tree-index and slab)
-// says `private`, the rest of the room `#`: with `#` there, too, a put took up to 9 % more
-// processor time in the store, of interleaved runs in processes of their own.
+// The classes on the hot path of puts and ranges (`Store`, `WriteTxn`, `StoredRecord`, `KeyIndex`,
+// `TreeIndex` and `Slab`) use `private` instead of `#` fields. With `#` fields, a put took up to 9%
+// more CPU time in the store, measured in interleaved runs in separate processes.
 import assert from 'node:assert'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { Compactor, recordsPerStep } from './compaction.js'
@@ -35,14 +35,20 @@ export type { RangeReadOptions, RangeResult } from './range.js'
 export type { BucketRecord, RestoreOptions } from './restore.js'
 export type { StoreMemory } from './store-state.js'
 
-/** A restore under way. */
+/** A restore that is in progress. */
 interface RestoreSession {
-  /** @throws CorruptionError for a record that no store wrote */
+  /**
+   * Adds the next record.
+   * @throws CorruptionError if the record is not valid store output.
+   */
   add(record: BucketRecord): void
   commit(): void
 }
 
-/** Told of each revision when it becomes the newest; the list is not empty and in sub order. */
+/**
+ * Called for each revision when it is committed. `changes` is not empty and is in sub-revision
+ * order.
+ */
 type ChangeListener = (changes: readonly StoredRecord[], revision: number) => void
 
 export class Store {
@@ -52,17 +58,20 @@ export class Store {
   private readonly restoreListeners: ((previousRevision: number) => void)[] = []
   private isWriting = false
 
-  /** Main revision of the newest change; 1 at first. */
+  /** The main revision of the latest change, or 1 for a new store. */
   get revision(): number {
     return this.state.revision
   }
 
-  /** Oldest revision that can be read or watched; -1: never compacted. */
+  /** The oldest revision that can be read or watched, or -1 if the store was never compacted. */
   get compactRevision(): number {
     return this.state.compactRevision
   }
 
-  /** For the meta bucket; -1: none. A restart goes on with what is scheduled and not finished. */
+  /**
+   * The revision of the last scheduled compaction, or -1 if there was none. It is stored in the
+   * `meta` bucket so that a restart resumes an unfinished compaction.
+   */
   get scheduledCompactRevision(): number {
     return this.compactor.scheduledRevision
   }
@@ -71,17 +80,23 @@ export class Store {
     return this.compactor.finishedRevision
   }
 
-  /** Keys that exist at the newest revision. */
+  /** The number of keys that exist at the latest revision. */
   get keyCount(): number {
     return this.state.tree.liveCount
   }
 
-  /** Size of all records as items of the key bucket: what a checkpoint will hold, without pages. */
+  /**
+   * The total size of all records as items of the `key` bucket, which is the size of a checkpoint
+   * without page overhead.
+   */
   get bytes(): number {
     return this.state.bytes
   }
 
-  /** What the store takes of V8's heap and beside it, and what deleting every key would add. */
+  /**
+   * The store's estimated memory use on and off the V8 heap, and how much deleting every key would
+   * add.
+   */
   get memory(): StoreMemory {
     return estimateMemory(this.state)
   }
@@ -90,17 +105,23 @@ export class Store {
     return this.state.records.length
   }
 
-  /** The fastest read: one key at the newest revision. */
+  /** Returns one key at the latest revision. This is the fastest way to read. */
   get(key: Buffer): StoredRecord | undefined {
     return this.state.tree.get(keyText(key))?.at(this.state.revision)
   }
 
-  /** `end` undefined: one key; one NUL byte: everything from `key` on. */
+  /**
+   * Reads the range [key, end). If `end` is undefined, reads only `key`; if it is a single NUL
+   * byte, reads all keys from `key` on.
+   */
   range(key: Buffer, end: Buffer | undefined, options: RangeReadOptions = {}): RangeResult {
     return readRange(this.state, { key, end, current: this.state.revision }, options)
   }
 
-  /** Keys that belong to a lease by their newest put: what the lessor is told after a restore. */
+  /**
+   * Returns the keys whose latest put has a lease, so that they can be attached to the lessor after
+   * a restore.
+   */
   leasedKeys(): { key: Buffer; lease: bigint }[] {
     const keys: { key: Buffer; lease: bigint }[] = []
     this.state.tree.walkAll(({ latest }) => {
@@ -111,16 +132,18 @@ export class Store {
     return keys
   }
 
-  /** Visits the records of one key from a revision on, in order, until `visit` answers false. */
+  /**
+   * Visits the records of one key in order, from revision `since` on, until `visit` returns false.
+   */
   visitHistory(key: string, since: number, visit: (record: StoredRecord) => boolean): void {
     this.state.tree.get(key)?.visitSince(since, visit)
   }
 
-  /** The same for each key in [start, end), in key order, deleted ones included. */
+  /** Like `visitHistory`, for each key in [start, end) in key order, including deleted keys. */
   visitHistories(
     { start, end }: { start: string; end: string },
     since: number,
-    /** Told of a key before its records; false: no further key. */
+    /** `begin` is called before the records of each key. If it returns false, the scan stops. */
     { begin, visit }: { begin: () => boolean; visit: (record: StoredRecord) => boolean },
   ): void {
     this.state.tree.walk(start, end, (index) => {
@@ -140,12 +163,18 @@ export class Store {
     this.listeners.push(listener)
   }
 
-  /** Told after a restore, with the revision at which the store stood before. */
+  /**
+   * Registers a listener that is called after a restore, with the revision that the store had
+   * before it.
+   */
   onRestored(listener: (previousRevision: number) => void): void {
     this.restoreListeners.push(listener)
   }
 
-  /** Readers see it at once; the memory comes back through compactionSteps(). */
+  /**
+   * Compacts the store up to `revision`. This affects readers immediately, but `compactionSteps()`
+   * frees the memory later.
+   */
   compact(revision: number, { isResumed = false } = {}): void {
     if (revision <= this.state.compactRevision) throw new EtcdError('compacted')
     if (revision > this.state.revision) throw new EtcdError('futureRevision')
@@ -153,12 +182,15 @@ export class Store {
     this.compactor.schedule(revision, { isResumed })
   }
 
-  /** Does the scheduled removals, looking at that many records between two yields. */
+  /** Runs the scheduled compactions, yielding after every `stepRecords` records. */
   *compactionSteps(stepRecords = recordsPerStep): Generator<void, void, void> {
     while (this.compactor.step(stepRecords)) yield
   }
 
-  /** 0: the newest; below 0: a hash over nothing. */
+  /**
+   * Computes HashKV at `revision`. Zero means the latest revision, and a negative revision hashes
+   * no records.
+   */
   hashKv(revision: number): RevisionHash {
     const steps = this.hashKvSteps(revision)
     for (;;) {
@@ -168,8 +200,9 @@ export class Store {
   }
 
   /**
-   * The same with a few milliseconds between two yields, in which reads and writes may go on;
-   * removals wait. To be run to its end, or ended by return().
+   * Like `hashKv`, but yields every few milliseconds. Reads and writes can continue in between,
+   * while compaction is suspended. The caller must either exhaust the generator or call its
+   * `return()`.
    */
   *hashKvSteps(revision: number): Generator<void, RevisionHash, void> {
     const { compactRevision, records, revision: latestRevision } = this.state
@@ -186,31 +219,41 @@ export class Store {
     }
   }
 
-  /** Hashes that the last compactions left behind, oldest first; they do not survive a restart. */
+  /**
+   * Returns the hashes computed by recent compactions, oldest first. They are not persisted across
+   * restarts.
+   */
   compactionHashes(): readonly RevisionHash[] {
     return this.compactor.hashes.all()
   }
 
-  /** The records of revision `from` and later, in order: a view that nothing later changes. */
+  /**
+   * Returns the records from revision `from` on, in order. Later changes to the store do not affect
+   * the result.
+   */
   records(from = 0): Iterable<StoredRecord> {
     const { records } = this.state
     const { length } = records
     const start = revisionLowerBound(records, from)
     return {
       *[Symbol.iterator]() {
-        for (let i = start; i < length; i++) yield records[i] as StoredRecord // i < length
+        // `i < length`, so the element exists.
+        for (let i = start; i < length; i++) yield records[i] as StoredRecord 
       },
     }
   }
 
-  /** The list behind records(), with the index where `from` begins; it only grows at its end. */
+  /**
+   * Returns the append-only array that underlies `records()`, and the index at which revision
+   * `from` starts.
+   */
   recordsFrom(from: number): { list: readonly StoredRecord[]; start: number } {
     return { list: this.state.records, start: revisionLowerBound(this.state.records, from) }
   }
 
   /**
-   * Starts to read a key bucket; finish() puts it in the place of everything. The records come in
-   * revision order, and may come piece by piece: until finish() the store is as it was.
+   * Starts an incremental restore from a `key` bucket, whose records must be added in revision
+   * order. The store is unchanged until `finish()` replaces its contents.
    */
   beginRestore(options: RestoreOptions): RestoreSession {
     const restorer = new Restorer(options)
@@ -220,7 +263,7 @@ export class Store {
     }
   }
 
-  /** restoring() for records that are there all at once. */
+  /** Like `beginRestore`, for records that are all available at once. */
   restore(records: Iterable<BucketRecord>, options: RestoreOptions): void {
     const session = this.beginRestore(options)
     for (const record of records) session.add(record)
@@ -239,7 +282,10 @@ export class Store {
     for (const listener of this.restoreListeners) listener(previousRevision)
   }
 
-  /** Made once, not for each transaction. */
+  /**
+   * Commits a write transaction. It is a property so that the closure is created once, not for each
+   * transaction.
+   */
   private readonly commit = (changes: readonly StoredRecord[]): void => {
     this.isWriting = false
     if (changes.length === 0) return
@@ -249,9 +295,9 @@ export class Store {
 }
 
 /**
- * One transaction of changes. All of them share the main revision after the store's; the
- * sub-revision counts them. Reads inside see what was written so far. There is no way back: whoever
- * writes has checked before that every operation can succeed.
+ * A write transaction. All of its changes share the store's next main revision and have consecutive
+ * sub-revisions. Reads within it see its earlier writes. There is no rollback, so the caller must
+ * check beforehand that every operation can succeed.
  */
 export class WriteTxn {
   private readonly state: StoreState
@@ -270,7 +316,9 @@ export class WriteTxn {
     return this.changes.length > 0
   }
 
-  /** The revision that an answer inside the transaction carries: raised by the first change. */
+  /**
+   * The revision that responses within the transaction report. It increases with the first change.
+   */
   get revision(): number {
     return this.hasChanges ? this.main : this.main - 1
   }
@@ -279,7 +327,10 @@ export class WriteTxn {
     return readRange(this.state, { key, end, current: this.revision }, options)
   }
 
-  /** Copies the bytes. The lease (0: none) exists: the caller has checked, and tells the lessor. */
+  /**
+   * Writes a key, copying its bytes. `lease` is 0n for no lease. The caller must check that the
+   * lease exists and attach the key to it in the lessor.
+   */
   put(key: Buffer, value: Buffer, lease: bigint): StoredRecord {
     assert(this.isOpen && key.length > 0, 'put needs an open transaction and a key')
     const { tree } = this.state
@@ -295,7 +346,7 @@ export class WriteTxn {
     return record
   }
 
-  /** Deletes what is there, in key order, and returns it as it was. */
+  /** Deletes the existing keys in the range, in key order, and returns their previous records. */
   deleteRange(key: Buffer, end: Buffer | undefined): StoredRecord[] {
     assert(this.isOpen, 'deleteRange needs an open transaction')
     const { tree } = this.state
@@ -314,7 +365,7 @@ export class WriteTxn {
     return liveRecords
   }
 
-  /** Makes the changes the newest revision and tells the watchers. */
+  /** Commits the changes as the latest revision and notifies the watchers. */
   end(): readonly StoredRecord[] {
     assert(this.isOpen, 'a transaction ends once')
     this.isOpen = false

@@ -1,22 +1,28 @@
-// tree-index.ts: all keys, twice: in byte order as a B+tree, for intervals, and hashed, for the
-// reads and writes of one key, which are most of them and take a quarter of the tree's time. Keys
-// of a restore are hashed when somebody first asks for them: hashing all would be half of its time.
+// `TreeIndex` maps each key to its `KeyIndex`. It stores the keys twice: in a B+tree in byte order
+// for range operations, and in hash maps for single-key operations, which are the majority and take
+// a quarter of the tree's time. Restored keys are added to the hash maps lazily, on first access,
+// because hashing all of them would take half of the restore time.
 //
-// Each node of the tree counts the live keys below it, so that the number of keys in an interval at
-// the newest revision takes two descents instead of a walk: every range answer carries that count,
-// also one that is limited to one key.
+// Each tree node counts the live keys in its subtree, so counting the keys in a range at the latest
+// revision takes two descents instead of a scan. Every range response includes that count, even if
+// it is limited to one key.
 //
-//                      [ "", "g", "q" ]        children start at these keys; the first one is
-//                     /       |        \       open to the left, whatever its key says
+//                      [ "", "g", "q" ]        the first key of each child; the first child has
+//                     /       |        \       no lower bound, regardless of its key
 //          [a b c d e]   [g h k m]   [q s z]
 //
-// Intervals are [start, end) over latin1 strings; openEnd is above every key.
+// Ranges are [start, end) over Latin-1 strings, and `openEnd` sorts after every key.
 import { KeyIndex } from './key-index.js'
 
-/** Greater than any latin1 string: its one character is above 0xff. */
+/**
+ * A range end that is greater than any Latin-1 string, because its only character is above 0xff.
+ */
 export const openEnd = '\uffff'
 
-/** Entries of a leaf, children of an inner node. 64 strings compare in the time of a cache miss. */
+/**
+ * The maximum number of entries in a leaf or children in an inner node. Searching 64 strings takes
+ * about as long as a cache miss.
+ */
 const nodeSizeMax = 64
 
 interface LeafNode {
@@ -35,10 +41,13 @@ interface InnerNode {
 
 type TreeNode = LeafNode | InnerNode
 
-/** Maps that share the keys, so that none grows so large that its rehash is a pause. */
+/**
+ * The number of hash maps that the keys are spread over, so that rehashing one of them does not
+ * cause a long pause.
+ */
 const shardCount = 64
 
-/** What a split leaves to the right of the node that was too full, and where that part begins. */
+/** The result of splitting a full node: its new right sibling and that sibling's first key. */
 interface Split {
   readonly key: string
   readonly right: TreeNode
@@ -48,11 +57,11 @@ export class TreeIndex {
   private root: TreeNode = { children: undefined, keys: [], entries: [], liveCount: 0 }
   private keyCount = 0
   private keyLengthSum = 0
-  /** Keys that are in the tree and not in `shards`. */
+  /** The number of keys that are in the tree but not yet in `shards`. */
   private unhashedCount = 0
   private readonly shards = Array.from({ length: shardCount }, () => new Map<string, KeyIndex>())
 
-  /** Keys with any record, deleted ones included. */
+  /** The number of keys that have at least one record, including deleted keys. */
   get size(): number {
     return this.keyCount
   }
@@ -61,7 +70,7 @@ export class TreeIndex {
     return this.root.liveCount
   }
 
-  /** Characters of all keys. */
+  /** The total length of all keys. */
   get totalKeyLength(): number {
     return this.keyLengthSum
   }
@@ -78,8 +87,8 @@ export class TreeIndex {
   }
 
   /**
-   * The records of a key, while a store is restored: none yet if the key is new. The numbers of
-   * live keys are wrong until countLive().
+   * Returns the `KeyIndex` for `key`, adding an empty one if the key is new. This is for restores
+   * only: the live counts are wrong until `recountLive()` is called.
    */
   findOrAdd(key: string): KeyIndex {
     const leaf = findLeaf(this.root, key)
@@ -102,7 +111,7 @@ export class TreeIndex {
     recountSubtree(this.root)
   }
 
-  /** The key must be absent; it counts as live when `isLive` says so. */
+  /** Inserts a key that is not in the tree yet. It is counted as live if `index.isLive` is true. */
   insert(index: KeyIndex): void {
     this.shardFor(index.key).set(index.key, index)
     this.addToTree(index)
@@ -123,7 +132,7 @@ export class TreeIndex {
     }
   }
 
-  /** Tells that a key which is in the tree came to life (1) or was deleted (-1). */
+  /** Updates the live counts after a key that is in the tree was recreated (1) or deleted (-1). */
   adjustLive(key: string, delta: 1 | -1): void {
     let node = this.root
     for (;;) {
@@ -133,7 +142,7 @@ export class TreeIndex {
     }
   }
 
-  /** Takes out a key that is in the tree and not live. */
+  /** Removes a key, which must be in the tree and not live. */
   remove(key: string): void {
     if (!this.shardFor(key).delete(key)) this.unhashedCount--
     removeFrom(this.root, key)
@@ -145,21 +154,22 @@ export class TreeIndex {
     }
   }
 
-  /** Live keys in [start, end) at the newest revision. */
+  /** Returns the number of live keys in [start, end) at the latest revision. */
   countLiveIn(start: string, end: string): number {
     return Math.max(0, countLiveBefore(this.root, end) - countLiveBefore(this.root, start))
   }
 
-  /** Visits the keys in [start, end) in order until `visit` answers false. */
+  /** Visits the keys in [start, end) in order until `visit` returns false. */
   walk(start: string, end: string, visit: (index: KeyIndex) => boolean): void {
     if (start < end) walkNode(this.root, { start, end, visit })
   }
 
-  /** By the last two characters: neighbors differ there. */
+  /** Selects a shard by the key's last two characters, which is where adjacent keys differ. */
   private shardFor(key: string): Map<string, KeyIndex> {
     const { length } = key
     const hash = length < 2 ? length : key.charCodeAt(length - 1) + 31 * key.charCodeAt(length - 2)
-    return this.shards[hash % shardCount] as Map<string, KeyIndex> // below hashShards
+    // The index is less than `shardCount`, so the element exists.
+    return this.shards[hash % shardCount] as Map<string, KeyIndex> 
   }
 
   walkAll(visit: (index: KeyIndex) => void): void {
@@ -170,20 +180,23 @@ export class TreeIndex {
   }
 }
 
-/** Index of the first key that is not below `key`. */
+/** Returns the index of the first element that is not less than `key`. */
 function lowerBound(keys: readonly string[], key: string): number {
   let low = 0
   let high = keys.length
   while (low < high) {
     const middle = (low + high) >>> 1
     if ((keys[middle] as string) < key)
-      low = middle + 1 // middle < high <= length
+      low = middle + 1 // `middle < high <= keys.length`, so the element exists.
     else high = middle
   }
   return low
 }
 
-/** Which child holds `key`: the last one that starts at or before it, or the first. */
+/**
+ * Returns the index of the child that covers `key`: the last one that starts at or before it, or
+ * else the first.
+ */
 function childIndex(keys: readonly string[], key: string): number {
   let low = 1
   let high = keys.length
@@ -195,7 +208,7 @@ function childIndex(keys: readonly string[], key: string): number {
   return low - 1
 }
 
-/** The one leaf where the key is, or would be. */
+/** Returns the leaf that contains `key` or would contain it. */
 function findLeaf(root: TreeNode, key: string): LeafNode {
   let node = root
   while (node.children !== undefined) node = node.children[childIndex(node.keys, key)] as TreeNode
@@ -232,14 +245,18 @@ function insertInto(node: TreeNode, index: KeyIndex): Split | undefined {
   return node.keys.length > nodeSizeMax ? splitInner(node, position + 1) : undefined
 }
 
-/** What splice() does, without the list of removed items that it makes. */
+/** Inserts an item like `splice()`, but without allocating an array of removed items. */
 function insertAt<T>(list: T[], position: number, item: T): void {
   list.push(item)
-  for (let i = list.length - 1; i > position; i--) list[i] = list[i - 1] as T // i > 0
+  // `i > 0`, so the element exists.
+  for (let i = list.length - 1; i > position; i--) list[i] = list[i - 1] as T 
   list[position] = item
 }
 
-/** Keys that come in order fill their leaf: after an insert at the end only that one moves on. */
+/**
+ * Returns the index at which to split a node. After an insert at the end, only the new element
+ * moves, so that keys that are inserted in order fill their leaves completely.
+ */
 const splitPoint = (size: number, insertedAt: number): number =>
   insertedAt === size - 1 ? size - 1 : size >>> 1
 
@@ -280,7 +297,10 @@ function dropChild(node: InnerNode, position: number): void {
   node.children.splice(position, 1)
 }
 
-/** Keeps half-empty nodes from piling up; skipped when both would not fit comfortably into one. */
+/**
+ * Merges a small child with a sibling so that sparse nodes do not accumulate, unless the merged
+ * node would be more than half full.
+ */
 function mergeWithSibling(node: InnerNode, position: number): void {
   const leftPosition = position > 0 ? position - 1 : position
   const left = node.children[leftPosition]
@@ -291,7 +311,8 @@ function mergeWithSibling(node: InnerNode, position: number): void {
     left.keys.push(...right.keys)
     left.entries.push(...(right.entries ?? []))
   } else {
-    // The first key of an inner node is never compared; in the middle of one it has to be real.
+    // The first key of an inner node is never compared and may be inaccurate, so use the parent's
+    // separator key in its place.
     left.keys.push(node.keys[leftPosition + 1] as string, ...right.keys.slice(1))
     left.children.push(...(right.children ?? []))
   }

@@ -1,8 +1,10 @@
-// watch-event.ts: one change as watchers are told of it, and the batch in which it goes to one of
-// them. An event has no bytes of its own: answers get those of the store.
+// This module defines `WatchEvent`, which is one change as it is delivered to watchers, and
+// `WatchBatch`, which is one response to one watcher. An event has no bytes of its own; responses
+// copy them directly from the store.
 //
-// A write may concern a thousand watchers, so there are as many batches for it: they are all of one
-// shape, and what is said of a watcher again and again is kept ready with it.
+// One write can match a thousand watchers and so create a thousand batches. To keep that cheap, all
+// batches have the same object shape, and the data that every response to a watcher repeats is
+// precomputed in `WatcherRef`.
 import {
   type EncodedMessage,
   fieldSize,
@@ -17,13 +19,16 @@ import type { Store } from './store.js'
 const typeTag = 0x08
 const kvTag = 0x12
 const prevTag = 0x1a
-/** Of the pair. */
+/** The tag of `KeyValue.mod_revision`. The tags above belong to `Event`. */
 const modRevisionTag = 0x18
 
-/** An mvccpb.Event, which is written straight into the answers. */
+/** An `mvccpb.Event` that encodes itself directly into a response. */
 export class WatchEvent implements EncodedMessage {
   readonly kv: StoredRecord
-  /** The pair before the event; only for watchers that asked, and unless created or compacted. */
+  /**
+   * The key-value before the event. It is set only if the watcher requested it, the event did not
+   * create the key, and the previous revision is not compacted.
+   */
   readonly prev: StoredRecord | undefined
   readonly size: number
 
@@ -43,7 +48,7 @@ export class WatchEvent implements EncodedMessage {
     const { kv, prev } = this
     let offset = start
     if (kv.tombstone) {
-      // It is stored with its key alone, which the revision follows here.
+      // A stored tombstone contains only its key, so its `mod_revision` is appended here.
       offset = writeNumberField(target, offset, typeTag, 1)
       target[offset] = kvTag
       offset = writeVarint(target, offset + 1, kv.size + numberFieldSize(kv.main))
@@ -53,25 +58,36 @@ export class WatchEvent implements EncodedMessage {
   }
 }
 
-/** A failed create and an answer to a progress request belong to no watcher. */
+/**
+ * The watch ID of responses that belong to no watcher: a failed create, or the response to a
+ * progress request.
+ */
 export const noWatchId = -1n
 
-/** Whose events they are, as an answer says it. */
+/** The properties of a watcher that are needed to encode a response to it. */
 export interface WatcherRef {
   readonly id: bigint
-  /** The id as the varint that stands for it in a message. */
+  /** `id`, encoded as a varint in advance. */
   readonly idVarint: Uint8Array
-  /** The client takes a large batch in several answers. */
+  /** Whether the client accepts a large batch split across several responses. */
   readonly fragment: boolean
 }
 
-/** One WatchResponse to be. */
+/** The contents of one `WatchResponse` before it is encoded. */
 export class WatchBatch {
-  /** undefined: a failed create, or an answer to a progress request. */
+  /**
+   * The receiving watcher, or undefined for a failed create or the response to a progress request.
+   */
   readonly watcher: WatcherRef | undefined
-  /** For the header; 0 in a cancel because of compaction. */
+  /**
+   * The revision for the response header. It is 0 if the watcher is canceled because of a
+   * compaction.
+   */
   readonly revision: number
-  /** Whole revisions in order; empty for created, canceled and progress. Shared: do not change. */
+  /**
+   * The events of complete revisions, in order. The array is empty in created, canceled and
+   * progress responses. It is shared between batches and must not be modified.
+   */
   readonly events: readonly WatchEvent[]
   readonly notice: WatcherNotice | undefined
 
@@ -94,18 +110,21 @@ export class WatchBatch {
 
 export const noEvents: readonly WatchEvent[] = []
 
-/** What an answer says of the watcher itself. */
+/** The fields of a response that report a change in the watcher's own status. */
 interface WatcherNotice {
   readonly created?: true
   readonly canceled?: true
   readonly cancelReason?: string
-  /** The oldest revision that can still be watched, when that is why the watcher ended. */
+  /**
+   * The oldest revision that can still be watched, if the watcher was canceled because of a
+   * compaction.
+   */
   readonly compactRevision?: number
 }
 
 /**
- * The event of one change, made when the first watcher needs it and shared by all of them: in one
- * form for those who want the pair before it, in another for those who do not.
+ * Lazily creates the event for one change and shares it among all watchers. There are two variants,
+ * with and without the previous key-value.
  */
 export class SharedEvents {
   readonly #store: Store
@@ -118,7 +137,7 @@ export class SharedEvents {
     this.#change = change
   }
 
-  /** A list of the one event, to be shared as it is. */
+  /** Returns a shared array that contains only this event. It must not be modified. */
   list(prevKv: boolean): WatchEvent[] {
     if (prevKv) {
       this.#withPrev ??= [new WatchEvent(this.#change, previousRecord(this.#store, this.#change))]
@@ -129,11 +148,14 @@ export class SharedEvents {
   }
 
   get(prevKv: boolean): WatchEvent {
-    return this.list(prevKv)[0] as WatchEvent // every list has one
+    return this.list(prevKv)[0] as WatchEvent // The array always has exactly one element.
   }
 }
 
-/** The pair as it was one revision before; nothing for a create, nor below the compact revision. */
+/**
+ * Returns the key's record at the previous revision, or undefined if this change created the key or
+ * that revision is compacted.
+ */
 function previousRecord(store: Store, { index, main, tombstone, createRevision }: StoredRecord) {
   const isCreate = !tombstone && createRevision === main
   return isCreate || main - 1 < store.compactRevision ? undefined : index.at(main - 1)

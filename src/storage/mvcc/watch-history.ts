@@ -1,37 +1,53 @@
-// watch-history.ts: what happened, for watchers that are behind: one batch of past events each.
+// This module reads past events for unsynced watchers, one batch per watcher.
 //
-// A watcher of one key, or of few, reads those keys' own lists of records, so other keys cost
-// nothing. Watchers of many keys read the list of all records in one pass, which asks a tree of
-// their intervals about each record: a thousand clients that come back together cost one walk, not
-// a thousand.
+// A watcher of one key or a few keys reads the histories of those keys, so other keys cost nothing.
+// Watchers of many keys share one scan of all records, which looks up each record in an interval
+// tree of their ranges. A thousand clients that reconnect together therefore cost one scan, not a
+// thousand.
 //
 //     records    ... 41 42 43 44 45 46 47 ...        watcher A is at 42, B at 44
-//                       └── the pass ──┘             both go on at 47 next time
+//                       └── the scan ──┘             both resume at 47 next time
 import { IntervalTree } from './interval-tree.js'
 import { compareRevisions, type StoredRecord } from './key-index.js'
 import type { Store } from './store.js'
 import { SharedEvents, type WatchEvent } from './watch-event.js'
 import { isFiltered, type Watcher } from './watcher.js'
 
-/** Revisions in one batch, as in etcd. */
+/** The maximum number of revisions in one batch, as in etcd. */
 const batchRevisionsMax = 1000
-/** A batch ends after the revision that passes this size, however few revisions it has. */
+/** A batch ends after the revision that takes it past this size, even if it has few revisions. */
 const batchBytesMax = 1024 * 1024
-/** Keys and records that are looked up one by one cost so many times what they cost in a pass. */
+/**
+ * Looking up keys and records individually costs this many times as much as visiting them in a
+ * scan.
+ */
 const lookupCostFactor = 8
-/** Looked up anew for each batch, more of them would cost the square of their number. */
+/**
+ * The maximum number of keys and records to look up individually. The lookups are repeated for
+ * every batch, so their total cost is quadratic.
+ */
 const lookupsMax = 4000
-/** Records that one pass looks at, so that others get their turn: a few milliseconds. */
+/**
+ * The maximum number of records per scan. A scan takes a few milliseconds, so other work is not
+ * delayed.
+ */
 const scanRecordsMax = 100_000
 
 export interface HistoryBatch {
-  /** Whole revisions in order; may be empty even if there is more to come. */
+  /**
+   * The events of complete revisions, in order. The array may be empty even if more batches follow.
+   */
   readonly events: readonly WatchEvent[]
-  /** Where the next batch starts; undefined: this one reaches the newest revision. */
+  /**
+   * The revision at which the next batch starts, or undefined if this batch reaches the latest
+   * revision.
+   */
   readonly nextRevision: number | undefined
 }
 
-/** One batch for each watcher. None of them starts below the compact revision. */
+/**
+ * Reads one batch of history for each watcher. No watcher may start before the compact revision.
+ */
 export function readHistory(
   store: Store,
   watchers: readonly Watcher[],
@@ -61,8 +77,9 @@ export function readHistory(
 }
 
 /**
- * All that a batch can hold of an interval in which little happened, in order; undefined where a
- * pass over all records since then is not much more to do.
+ * Collects the records for one batch, in revision order, from the histories of the keys in
+ * `interval`. Returns undefined if there are so many that scanning all records from `since` on
+ * would not cost much more.
  */
 function lookUpRecordsByKey(store: Store, interval: { start: string; end: string }, since: number) {
   const { list, start } = store.recordsFrom(since)
@@ -82,7 +99,7 @@ function lookUpRecordsByKey(store: Store, interval: { start: string; end: string
         revisionCount++
       }
       records.push(record)
-      // One revision more than fits says where the next batch begins.
+      // Collect one revision more than fits in a batch, to determine where the next batch starts.
       return --lookupBudget >= 0 && revisionCount <= batchRevisionsMax
     },
   })
@@ -101,7 +118,7 @@ function scanRecords(store: Store, batches: readonly HistoryBatchBuilder[]): voi
   let openBatchCount = batches.length
   let i = start
   for (; i < end && openBatchCount > 0; i++) {
-    const record = list[i] as StoredRecord // i < length
+    const record = list[i] as StoredRecord // `i < list.length`, so the element exists.
     let events: SharedEvents | undefined
     tree.visit(record.keyText, (batch) => {
       if (batch.nextRevision !== undefined) return
@@ -113,7 +130,10 @@ function scanRecords(store: Store, batches: readonly HistoryBatchBuilder[]): voi
   if (resumeRevision !== undefined) for (const batch of batches) batch.stopAt(resumeRevision)
 }
 
-/** Not within a revision: it would be told in two pieces. */
+/**
+ * Returns the index at which a scan ends. A scan never ends within a revision, because that would
+ * split the revision across two batches.
+ */
 function findScanEnd(list: readonly StoredRecord[], start: number): number {
   let end = Math.min(start + scanRecordsMax, list.length)
   while (end < list.length && list[end]?.main === list[end - 1]?.main) end++
@@ -132,7 +152,9 @@ class HistoryBatchBuilder implements HistoryBatch {
     this.watcher = watcher
   }
 
-  /** False once the batch is full. */
+  /**
+   * Adds the record's event if the watcher should receive it. Returns false once the batch is full.
+   */
   add(record: StoredRecord, events: SharedEvents): boolean {
     const { main } = record
     if (this.nextRevision !== undefined) return false
@@ -151,7 +173,10 @@ class HistoryBatchBuilder implements HistoryBatch {
     return true
   }
 
-  /** The pass ended here; a batch that was full earlier, or starts later, stays as it is. */
+  /**
+   * Records that the scan stopped at revision `main`. It does not change a batch that is already
+   * full, and never moves a watcher backward.
+   */
   stopAt(main: number): void {
     this.nextRevision ??= Math.max(main, this.watcher.nextRevision)
   }

@@ -1,12 +1,14 @@
-// watch-hub.ts: tells watchers what happened: each event once, in order, whole revisions at a time.
+// `WatchHub` delivers the store's events to watchers: each event exactly once, in order, and in
+// complete revisions.
 //
-// notify() serves the synced watchers at the end of each write transaction. A watcher whose queue
-// is full is parked: it becomes unsynced from that very revision, and is told from history once
-// there is room. So a slow client costs no memory beyond its queue, and loses nothing unless a
-// compaction overtakes it, which ends the watcher with the revision from which it may start anew.
+// `#notify` serves the synced watchers at the end of each write transaction. A watcher whose queue
+// is full becomes unsynced at that revision and catches up from history once the queue has
+// capacity. A slow client therefore uses no memory beyond its queue. It loses no events unless a
+// compaction overtakes it, which cancels the watcher and reports the revision from which it can
+// restart.
 //
-// Nothing here has a clock: the server calls sync() when it is asked to, and every so often (etcd:
-// 100 ms) for watchers that are behind, and the streams' progressTick().
+// This module has no timers. The server calls `sync()` on request and periodically (every 100 ms in
+// etcd), and it also calls each stream's `progressTick()`.
 import { WakeScheduler } from './batch-queue.js'
 import { IntervalTree } from './interval-tree.js'
 import type { StoredRecord } from './key-index.js'
@@ -15,22 +17,25 @@ import { noEvents, SharedEvents, WatchBatch, type WatchEvent } from './watch-eve
 import { readHistory } from './watch-history.js'
 import { isFiltered, type Watcher, type WatchStreamState } from './watcher.js'
 
-/** Records since a watcher's place that are looked at right away; more are left to a round. */
+/**
+ * A watcher that is at most this many records behind catches up immediately. A longer history is
+ * left to `sync()`.
+ */
 const immediateSyncRecordsMax = 100
-/** Watchers that one round serves, as in etcd. */
+/** The maximum number of watchers that one sync round serves, as in etcd. */
 const watchersPerRound = 512
 
 export class WatchHub {
-  /** Of all streams. */
+  /** The scheduler that wakes the consumers of all streams. */
   readonly wakeScheduler = new WakeScheduler()
   readonly store: Store
   readonly #synced = new WatcherGroup()
   /**
-   * Streams with watchers that are not synced, in the order in which they get their turn. A stream
-   * without room costs the others one look, however many of its watchers are behind.
+   * The streams that have unsynced watchers, in round-robin order. A stream with a full queue is
+   * skipped with one check, regardless of how many unsynced watchers it has.
    */
   readonly #unsyncedStreams = new Set<WatchStreamState>()
-  /** Watchers that are behind the newest revision. */
+  /** The number of watchers that are behind the latest revision. */
   unsyncedCount = 0
   #requestSync: (() => void) | undefined
 
@@ -44,7 +49,7 @@ export class WatchHub {
     return this.#synced.size + this.unsyncedCount
   }
 
-  /** Events that are on their way to their clients. */
+  /** The number of events that are queued for delivery to clients. */
   get pendingEventCount(): number {
     const streams = new Set([
       ...this.#synced.list().map(({ stream }) => stream),
@@ -64,7 +69,7 @@ export class WatchHub {
     watcher.stream.watchers.delete(watcher.options.id)
   }
 
-  /** Ends every watcher and tells its client why. */
+  /** Cancels every watcher and sends `reason` to its client. */
   cancelAll(reason: string): void {
     const { revision } = this.store
     const unsyncedWatchers = [...this.#unsyncedStreams].flatMap((stream) => [
@@ -77,27 +82,33 @@ export class WatchHub {
     }
   }
 
-  /** One round over unsynced watchers that have room; true if another round has work to do now. */
+  /**
+   * Runs one sync round for the unsynced watchers whose queues have capacity. Returns true if
+   * another round could make progress immediately.
+   */
   sync(): boolean {
     this.#sendHistory(this.#selectForSync(this.#unsyncedStreams))
     return this.#selectForSync(this.#unsyncedStreams).length > 0
   }
 
-  /** `ask` has sync() called soon, and not now: a stream has nothing else to hand out. */
+  /**
+   * Registers the callback for when a stream has unsynced watchers and an empty queue.
+   * `requestSync` must schedule `sync()` to run soon, but not call it synchronously.
+   */
   onSyncNeeded(requestSync: () => void): void {
     this.#requestSync = requestSync
   }
 
-  /** A round in which one stream comes first. */
+  /** Runs a sync round that serves `stream` first. */
   syncStream(stream: WatchStreamState): void {
     if (stream.unsyncedWatchers.size > 0)
       this.#sendHistory(this.#selectForSync(startingWith(stream, this.#unsyncedStreams)))
   }
 
   /**
-   * The consumer of a stream has nothing else to take. A long history is left to a round, if there
-   * is somebody who calls sync(): a thousand clients that come back in one turn of the event loop
-   * share it, and others get their turn before it.
+   * Called when a stream's queue is empty, to catch up its unsynced watchers. A long history is
+   * deferred to `sync()` if a callback is registered with `onSyncNeeded`. A thousand clients that
+   * reconnect in one turn of the event loop then share one round, and other work can run before it.
    */
   refillStream(stream: WatchStreamState): void {
     const [first] = stream.unsyncedWatchers
@@ -109,9 +120,9 @@ export class WatchHub {
   }
 
   /**
-   * The watchers of the next round, stream after stream, as far as their queues have room for a
-   * batch each. The first one decides where the pass over the history begins, so those that are
-   * further behind keep their place in the line and get a later round.
+   * Selects the watchers for the next round, stream by stream, as long as their queues have
+   * capacity for one batch each. The first watcher determines where the history scan starts, so
+   * watchers that are further behind keep their position and wait for a later round.
    */
   #selectForSync(streams: Iterable<WatchStreamState>): Watcher[] {
     const watchers: Watcher[] = []
@@ -131,8 +142,8 @@ export class WatchHub {
   }
 
   /**
-   * The store was replaced by a newer one: what lies between is told from its records. `before` is
-   * the revision up to which every synced watcher was told.
+   * Handles the replacement of the store's contents by a newer state. Synced watchers have received
+   * everything up to `previousRevision` and catch up on the rest from history.
    */
   handleRestore(previousRevision: number): void {
     for (const watcher of this.#synced.list()) {
@@ -147,7 +158,9 @@ export class WatchHub {
     this.#synced.add(watcher)
   }
 
-  /** To the end of the line, behind the other watchers of its stream. */
+  /**
+   * Marks the watcher as unsynced and moves it behind the other unsynced watchers of its stream.
+   */
   #markUnsynced(watcher: Watcher): void {
     this.#synced.delete(watcher)
     this.#removeUnsynced(watcher)
@@ -173,7 +186,7 @@ export class WatchHub {
       this.#synced.visit(first.keyText, (watcher) => {
         if (shouldDeliver(watcher, first, revision)) matchingWatchers.push(watcher)
       })
-      // A list that nobody appends to can be shared like the event in it.
+      // With a single change, nothing is appended to the event array, so the watchers can share it.
       for (const watcher of matchingWatchers) {
         this.#deliver(watcher, revision, events.list(watcher.options.prevKv))
       }
@@ -198,7 +211,10 @@ export class WatchHub {
     }
   }
 
-  /** Tells a synced watcher of a revision, or parks it. */
+  /**
+   * Queues a revision's events for a synced watcher, or marks the watcher as unsynced if its queue
+   * is full.
+   */
   #deliver(watcher: Watcher, revision: number, events: readonly WatchEvent[]): void {
     if (watcher.stream.queue.canAcceptEvents) {
       watcher.nextRevision = revision + 1
@@ -209,7 +225,7 @@ export class WatchHub {
     }
   }
 
-  /** Gives each of them a batch of history, or ends those whose history is compacted. */
+  /** Sends each watcher one batch of history, or cancels it if that history has been compacted. */
   #sendHistory(watchers: readonly Watcher[]): void {
     const { compactRevision, revision } = this.store
     const activeWatchers = watchers.filter((watcher) => {
@@ -218,7 +234,7 @@ export class WatchHub {
       return false
     })
     for (const { stream } of activeWatchers) {
-      // Served now, so the others come first the next time.
+      // Move the stream to the end, so that other streams are served first in the next round.
       if (this.#unsyncedStreams.delete(stream)) this.#unsyncedStreams.add(stream)
     }
     for (const [watcher, { events, nextRevision }] of readHistory(this.store, activeWatchers)) {
@@ -251,9 +267,9 @@ function* startingWith<T>(first: T, rest: Iterable<T>): Generator<T, void, void>
 }
 
 /**
- * Watchers by what they watch, so that a change finds those whom it concerns. Most watch one key: a
- * map. The rest watch intervals: a tree. Nothing here is proportional to the number of watchers of
- * other keys.
+ * Indexes watchers by what they watch, so that a change finds its watchers efficiently. Single-key
+ * watchers, which are the majority, are in a map, and range watchers are in an interval tree. No
+ * lookup takes time proportional to the number of watchers of other keys.
  */
 class WatcherGroup {
   readonly #byKey = new Map<string, Set<Watcher>>()
@@ -288,14 +304,14 @@ class WatcherGroup {
     if (watchers?.size === 0) this.#byKey.delete(key)
   }
 
-  /** Visits the watchers that a change of this key concerns; each once. */
+  /** Visits each watcher that matches `key` exactly once. */
   visit(key: string, visit: (watcher: Watcher) => void): void {
     const watchers = this.#byKey.get(key)
     if (watchers !== undefined) for (const watcher of watchers) visit(watcher)
     this.#intervals.visit(key, visit)
   }
 
-  /** All of them, as a list that stays as it is. */
+  /** Returns all watchers in a new array, which later changes do not affect. */
   list(): Watcher[] {
     return [...this.#all]
   }

@@ -1,8 +1,8 @@
-// watch-stream.ts: the watchers of one client stream. Requests are calls that return at once; what
-// the client is to be told comes out of the iterator, one batch a response, pulled at the pace of
-// the client. Iteration ends with close().
+// `WatchStream` manages the watchers of one client's Watch stream. Requests are synchronous method
+// calls. Responses come out of the async iterator, one `WatchBatch` each, at the pace at which the
+// client consumes them. `close()` ends the iteration.
 //
-// A batch carries all that a WatchResponse needs except the ids of cluster and member.
+// A batch contains everything that a `WatchResponse` needs except the cluster and member IDs.
 import assert from 'node:assert'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { encodeVarint64 } from '../../protocol/etcd/varint.js'
@@ -33,7 +33,10 @@ export class WatchStream implements AsyncIterable<WatchBatch> {
     this.#state = { queue: this.#queue, watchers: this.#watchers, unsyncedWatchers: new Set() }
   }
 
-  /** Starts a watcher, or says why not; the client is told by the next batch in either case. */
+  /**
+   * Creates a watcher or rejects the request. In both cases it queues a batch that reports the
+   * result to the client.
+   */
   create(request: WatchCreateOptions): WatchCreateResult {
     assert(!this.#queue.closed, 'a closed watch stream takes no watchers')
     const failureReason = this.#rejectionReason(request)
@@ -47,7 +50,10 @@ export class WatchStream implements AsyncIterable<WatchBatch> {
     return { watchId }
   }
 
-  /** Tells of a failed create; for reasons that only the caller knows, such as permissions. */
+  /**
+   * Queues the response to a failed create. Callers use it for failures that only they can detect,
+   * such as missing permissions.
+   */
   rejectCreate(reason: string): WatchCreateResult {
     const { revision } = this.#store
     const notice = { created: true, canceled: true, cancelReason: reason } as const
@@ -55,7 +61,7 @@ export class WatchStream implements AsyncIterable<WatchBatch> {
     return { watchId: noWatchId, failed: reason }
   }
 
-  /** False, and nothing is told, if there is no such watcher. */
+  /** Cancels a watcher. If there is no such watcher, returns false and sends no response. */
   cancel(watchId: bigint): boolean {
     const watcher = this.#watchers.get(watchId)
     if (watcher === undefined) return false
@@ -65,7 +71,10 @@ export class WatchStream implements AsyncIterable<WatchBatch> {
     return true
   }
 
-  /** Answers with the newest revision, if the client was told everything up to it. */
+  /**
+   * Sends a progress response with the latest revision, but only if every watcher has received all
+   * events up to it.
+   */
   requestProgress(): void {
     this.#hub.syncStream(this.#state)
     const watchers = [...this.#watchers.values()]
@@ -73,7 +82,10 @@ export class WatchStream implements AsyncIterable<WatchBatch> {
     this.#queue.push(new WatchBatch(undefined, this.#store.revision, noEvents))
   }
 
-  /** A progress interval is over: tells the watchers that asked for it and had no event in it. */
+  /**
+   * Called at the end of each progress interval. Sends a progress notification to each watcher that
+   * requested them and had no events during the interval.
+   */
   progressTick(): void {
     if (!this.#queue.canAcceptEvents) return
     const { revision } = this.#store
@@ -86,7 +98,10 @@ export class WatchStream implements AsyncIterable<WatchBatch> {
     }
   }
 
-  /** Resolves when answers to further requests find room; await it before reading one. */
+  /**
+   * Resolves when the queue has capacity for the responses to further requests. Await it before
+   * reading each request.
+   */
   waitForCapacity(): Promise<void> {
     return this.#queue.waitForCapacity()
   }
@@ -96,7 +111,10 @@ export class WatchStream implements AsyncIterable<WatchBatch> {
     this.#queue.close()
   }
 
-  /** The next batch if there is one now; makes room for watchers that are behind. */
+  /**
+   * Returns the next batch, if one is available. If the queue is empty, it first lets unsynced
+   * watchers catch up.
+   */
   take(): WatchBatch | undefined {
     if (this.#queue.isEmpty) this.#hub.refillStream(this.#state)
     return this.#queue.take()
@@ -107,8 +125,8 @@ export class WatchStream implements AsyncIterable<WatchBatch> {
   }
 
   /**
-   * `wake` is called when take() is worth another try, or the stream is closed; not before this
-   * call has returned, and once. One consumer at a time.
+   * Calls `wake` once, asynchronously, when `take()` may return a batch or the stream is closed.
+   * Only one consumer may wait at a time.
    */
   onceReadable(wake: () => void): void {
     this.#queue.onceReadable(wake)
@@ -133,7 +151,10 @@ export class WatchStream implements AsyncIterable<WatchBatch> {
     }
   }
 
-  /** All events up to the newest revision are delivered or queued, and it has begun to watch. */
+  /**
+   * Returns whether all of the watcher's events up to the latest revision are delivered or queued,
+   * and its start revision has been reached.
+   */
   #isCaughtUp(watcher: Watcher): boolean {
     return watcher.isSynced && watcher.options.startRevision <= this.#store.revision
   }
@@ -181,5 +202,5 @@ export class WatchStream implements AsyncIterable<WatchBatch> {
   }
 }
 
-/** No key means the first one that can exist. */
+/** Replaces an empty key with the smallest possible key, a single NUL byte. */
 const normalizeStartKey = (key: Buffer): Buffer => (key.length === 0 ? Buffer.alloc(1) : key)

@@ -1,45 +1,53 @@
-// watcher.ts: the words of the watch hub: what a client asks for, what a stream hands out, and the
-// state of one watcher in between.
+// This module defines the types that `WatchHub` and `WatchStream` share: the request to create a
+// watcher, its result, and the state of one watcher.
 //
-//              create                    all told                   queue full
+//              create                   caught up                   queue full
 //     start in the past ──► unsynced ─────────────────► synced ─────────────────► unsynced
 //     start in the future ───────────────────────────────▲
 //
-// A synced watcher is told of each revision as it is made; an unsynced one is told from the
-// records, in batches, when its stream has room.
+// A synced watcher receives each revision as it is committed. An unsynced watcher catches up from
+// the stored records, in batches, whenever its stream's queue has capacity.
 import type { BatchQueue } from './batch-queue.js'
 import type { StoredRecord } from './key-index.js'
 import type { WatchEvent, WatcherRef } from './watch-event.js'
 
 export interface WatchCreateOptions {
-  /** Empty: from the first key on. */
+  /** The key, or the start of the range. An empty key means the smallest possible key. */
   readonly key: Buffer
-  /** undefined: one key; one NUL byte: everything from `key` on. */
+  /**
+   * The end of the range. Undefined means a single key, and a single NUL byte means all keys from
+   * `key` on.
+   */
   readonly end?: Buffer | undefined
-  /** 0: what happens from now on; else from this revision, which may be past or to come. */
+  /**
+   * The first revision to watch, which may be in the past or the future. 0 means the next revision.
+   */
   readonly startRevision?: number
-  /** 0: the stream chooses. */
+  /** The ID for the new watcher, or 0 to let the stream assign one. */
   readonly watchId?: bigint
   readonly prevKv?: boolean
   readonly progressNotify?: boolean
-  /** Batches above the size of a message go out in several; whoever sends them sees to it. */
+  /**
+   * Whether a batch that exceeds the message size limit may be split. The code that sends the
+   * batches does the splitting.
+   */
   readonly fragment?: boolean
   readonly filters?: { readonly noPut?: boolean; readonly noDelete?: boolean }
 }
 
-/** What create() decided; the same is told to the client by a batch. */
+/** The result of `WatchStream.create`. The client receives the same result in a batch. */
 export interface WatchCreateResult {
-  /** -1 for a failed create. */
+  /** The ID of the new watcher, or -1 if the create failed. */
   readonly watchId: bigint
-  /** Why it failed, in etcd's words. */
+  /** etcd's error message, if the create failed. */
   readonly failed?: string
 }
 
 interface WatcherOptions extends WatcherRef {
   readonly key: string
-  /** undefined: one key. */
+  /** The end of the range, or undefined for a single key. */
   readonly end: string | undefined
-  /** As asked for: 0, or the first revision of interest. */
+  /** The start revision from the request, or 0 if it had none. */
   readonly startRevision: number
   readonly prevKv: boolean
   readonly progressNotify: boolean
@@ -47,13 +55,13 @@ interface WatcherOptions extends WatcherRef {
   readonly noDelete: boolean
 }
 
-/** What the watchers of one stream share. */
+/** The state that the watchers of one stream share. */
 export interface WatchStreamState {
-  /** Where their batches go. */
+  /** The queue that receives the watchers' batches. */
   readonly queue: BatchQueue
-  /** All of them, by id; a watcher that ends leaves. */
+  /** All active watchers of the stream, by ID. */
   readonly watchers: Map<bigint, Watcher>
-  /** Those that are not synced. */
+  /** The watchers that are behind the latest revision. */
   readonly unsyncedWatchers: Set<Watcher>
 }
 
@@ -61,13 +69,13 @@ export class Watcher {
   readonly options: WatcherOptions
   readonly stream: WatchStreamState
   /**
-   * Told of every matching event before this revision. While synced it may lag behind, because
-   * events that do not match do not move it.
+   * The watcher has received every matching event before this revision. For a synced watcher it can
+   * lag behind the store, because only matching events advance it.
    */
   nextRevision: number
-  /** No event since the last progress tick. */
+  /** True if the watcher has had no event since the last progress tick. */
   isIdle = true
-  /** Events of the revision that is being handed around. */
+  /** The events collected so far for the revision that is being dispatched. */
   pendingEvents: WatchEvent[] | undefined
 
   constructor(options: WatcherOptions, stream: WatchStreamState, nextRevision: number) {
@@ -81,6 +89,7 @@ export class Watcher {
   }
 }
 
+/** Returns whether the watcher's `noPut` or `noDelete` filter excludes the record. */
 export function isFiltered({ options }: Watcher, { tombstone }: StoredRecord): boolean {
   return tombstone ? options.noDelete : options.noPut
 }

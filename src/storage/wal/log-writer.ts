@@ -1,19 +1,20 @@
-// log-writer.ts: appends to a log, and moves on to the next segment when one is full.
+// `LogWriter` appends records to the write-ahead log (WAL) and starts a new segment file when the
+// current one is full.
 //
-// All saves go through one queue. While one write and its sync are under way the next saves
-// gather, and then share one write and one sync: the more callers wait, the fewer syncs each
-// one costs. A save is answered when its bytes are on disk, never before.
+// All saves go through one queue. Saves that arrive during a write or sync accumulate and then
+// share one write and one sync (group commit), so the cost per save falls as concurrency rises. A
+// synced save resolves only after its bytes are on disk.
 //
-//     frames      what the next write will hold, encoded when the write begins
-//     end         file offset behind the last record that was written; zeros follow
-//     filled      up to here the zeros are written, not just a hole in the file
-//     held        a state that nobody needs on disk yet (only the commit index moved); it goes
-//                 out with the next write
+//     #frames          the records of the next write, encoded when that write starts
+//     #endOffset       the file offset just past the last written record; zeros follow
+//     #zeroFilledEnd   the offset up to which those zeros are written, not a hole in the file
+//     #deferredState   a hard state that need not be durable yet, because only the commit index
+//                      changed; it is included in the next write
 //
-// A failed write for lack of space is undone: the file is cut back to `end` and that is synced,
-// so that no half record of the failed write can mix with what is written there next. After any
-// other failure nobody knows what is on disk (a sync that failed once may succeed when it is
-// repeated, and the data be gone), so the log is broken and refuses everything.
+// A write that fails because the disk is full is undone: the file is truncated to `#endOffset` and
+// synced, so that a partial record cannot mix with the next write. After any other failure the
+// contents of the disk are unknown (a failed sync may succeed on retry even though the data is
+// lost), so the WAL is marked as broken and rejects all further operations.
 import assert from 'node:assert/strict'
 import type { FileHandle } from '../../platform/files.js'
 import { isDiskFullError } from '../../platform/system-error.js'
@@ -30,24 +31,31 @@ import {
 } from './segment.js'
 
 export interface Wal {
-  /** Index of the last entry that is in the log, 0 when there is none. */
+  /** The index of the last entry in the log, or 0 if there is none. */
   readonly lastIndex: number
-  /** Since it was opened; undefined where nothing goes to a disk. */
+  /**
+   * The number of bytes written since the WAL was opened, or undefined for a WAL that is not on
+   * disk.
+   */
   readonly bytesWritten?: number | undefined
   /**
-   * Appends entries, then the state. With `sync` it resolves when they are on disk, and so is
-   * all that was saved before. Calls made while a sync is under way share the next one.
-   * Without `sync` the records may stay in memory until the next synced call or close().
-   * Rejects with NoSpaceError: nothing of this call, nor of calls behind it, is in the log, and
-   * they may be repeated. Rejects with WalBrokenError: whether this call is on disk is unknown,
-   * and the log takes no more.
+   * Appends the entries, followed by the hard state. With `sync`, it resolves once they and all
+   * earlier saves are on disk; calls made during a sync share the next one. Without `sync`, the
+   * records may stay in memory until the next synced call or `close()`.
+   *
+   * If it rejects with NoSpaceError, nothing from this call or from the calls queued after it is in
+   * the log, and they can be retried. If it rejects with WalBrokenError, the records may or may not
+   * be on disk, and the WAL accepts no more writes.
    */
   save(state: HardState | undefined, entries: readonly Entry[], sync: boolean): Promise<void>
-  /** Notes, durably, that the state after `index` is kept in a snapshot. The .snap file first. */
+  /**
+   * Durably records that a snapshot covers the log up to `snapshot.index`. Write the .snap file
+   * before calling this.
+   */
   saveSnapshot(snapshot: SnapshotPosition & { confState?: ConfState }): Promise<void>
-  /** Deletes whole segments that a reader starting at snapshot `index` does not need. */
+  /** Deletes the segments that are not needed to replay the log from the snapshot at `index`. */
   release(index: number): Promise<void>
-  /** Writes and syncs what is pending, then closes the file. */
+  /** Writes and syncs any pending records, then closes the file. */
   close(): Promise<void>
 }
 
@@ -62,7 +70,7 @@ interface LogWriterDeps {
   state?: HardState
 }
 
-/** One call that waits for its records to be written. */
+/** A queued call that is waiting for its records to be written. */
 interface PendingSave {
   state?: HardState
   entries: readonly Entry[]
@@ -72,17 +80,21 @@ interface PendingSave {
   reject(error: Error): void
 }
 
-/** A write may take more than this only when a single save is larger. */
+/** The size at which a batch stops taking more saves. A single large save can exceed it. */
 const batchBytesMax = 8 * 1024 * 1024
 
 /**
- * Over zeros that are on disk a sync takes less than half the time it takes in a hole of the file,
- * where the file system has to note, safely as well, which blocks now belong to it.
+ * The number of zero bytes to write ahead of the records. A sync over allocated blocks takes less
+ * than half as long as a sync into a hole, for which the file system must also durably record the
+ * new blocks.
  */
 const zeroFillBytes = 512 * 1024
 const zeros = Buffer.alloc(zeroFillBytes)
 
-/** Like etcd's --max-wals: older segments than that go once nobody can need them. */
+/**
+ * The number of segments to keep, like etcd's --max-wals. Older segments are deleted once they are
+ * no longer needed.
+ */
 const segmentsKept = 5
 
 const emptyState: HardState = { term: 0, vote: 0n, commit: 0 }
@@ -101,7 +113,10 @@ export class LogWriter implements Wal {
   #state: HardState
   #deferredState: HardState | undefined
   #queue: PendingSave[] = []
-  /** Last index once the queue is written. Invariant: what is queued is contiguous. */
+  /**
+   * The index that will be the last one once the queue has been written. Invariant: the queued
+   * entries are contiguous.
+   */
   #queuedIndex: number
   bytesWritten = 0
   #hasUnsyncedWrites = false
@@ -149,13 +164,15 @@ export class LogWriter implements Wal {
 
   async release(index: number): Promise<void> {
     this.#assertUsable()
-    // The last segment that begins before `index` holds its entry; a reader starts there.
+    // A reader starts at the last segment that begins before `index`, because that segment contains
+    // the entry.
     const firstNeeded = this.#segments.findLastIndex((segment) => segment.index < index)
     const removableCount = Math.min(firstNeeded, this.#segments.length - segmentsKept)
     if (removableCount <= 0) return
     for (const { name } of this.#segments.splice(0, removableCount)) {
       await this.#options.files.remove(`${this.#dir}/${name}`)
-      // One at a time: a crash must not leave a gap, which a reader would take for damage.
+      // Sync after each removal, so that a crash cannot leave a gap in the sequence, which a reader
+      // would treat as corruption.
       await this.#options.files.syncDir(this.#dir)
       this.#options.log.info('purged', { path: `${this.#dir}/${name}` })
     }
@@ -172,7 +189,8 @@ export class LogWriter implements Wal {
         if (this.#brokenError === undefined) await this.#enqueue({ entries: [], sync: true })
       }
     } catch (error) {
-      // Nobody waits for these records: whoever does was told by the call that saved them.
+      // Only log the failure. No caller is waiting for these records, because a synced save reports
+      // its own errors.
       this.#options.log.warn('closing WAL with its last state unsaved', { error: String(error) })
     }
     await this.#flushLoop
@@ -192,7 +210,7 @@ export class LogWriter implements Wal {
   }
 
   async #flushQueue(): Promise<void> {
-    // Saves of the same turn go out together.
+    // Yield once, so that saves made in the same tick are written together.
     await undefined
     try {
       while (this.#queue.length > 0) await this.#writeBatch()
@@ -234,7 +252,7 @@ export class LogWriter implements Wal {
     if (this.#endOffset >= this.#segmentBytes) await this.#cutSegment()
   }
 
-  /** Writes zeros from `end` on, for the next writes to go over. */
+  /** Writes zeros starting at `end`, so that the next writes overwrite allocated blocks. */
   async #zeroFill(end: number): Promise<void> {
     const size = Math.min(zeroFillBytes, this.#segmentBytes - end)
     this.#zeroFilledEnd = end + size
@@ -242,13 +260,13 @@ export class LogWriter implements Wal {
     try {
       await this.#handle.write([zeros.subarray(0, size)], end)
     } catch (error) {
-      // The little that is left is for records.
+      // If the disk is nearly full, stop writing zeros and leave the remaining space for records.
       if (!isDiskFullError(error)) throw error
       this.#zeroFilledEnd = Number.POSITIVE_INFINITY
     }
   }
 
-  /** Moves saves from the queue into the frames. */
+  /** Removes a batch of saves from the queue and encodes them into `#frames`. */
   #encodeBatch(): PendingSave[] {
     const frames = this.#frames
     let count = 0
@@ -275,7 +293,7 @@ export class LogWriter implements Wal {
     const failure = new NoSpaceError(`wal ${file} at ${this.#endOffset}: no space left on device`, {
       cause: error,
     })
-    // What is queued behind builds on what could not be written.
+    // The queued saves depend on the records that could not be written, so they fail too.
     this.#rejectAll(batch, failure)
   }
 
@@ -296,7 +314,10 @@ export class LogWriter implements Wal {
     for (const save of saves) save.reject(error)
   }
 
-  /** Ends the segment and begins the next one. Without space for that it goes on in this one. */
+  /**
+   * Closes the current segment and starts the next one. If the disk is too full for a new segment,
+   * writing continues in the current one.
+   */
   async #cutSegment(): Promise<void> {
     const { files, log } = this.#options
     const crcBefore = this.#frames.crc
@@ -331,7 +352,10 @@ export class LogWriter implements Wal {
     log.info('created a new WAL segment', { path: `${this.#dir}/${next.name}` })
   }
 
-  /** A file with the head of a segment: the checksum so far, whose log it is, and its state. */
+  /**
+   * Creates a segment file with its initial records: the running checksum, the metadata and the
+   * hard state.
+   */
   async #createSegment(file: string): Promise<FileHandle> {
     const { files } = this.#options
     await files.remove(file)

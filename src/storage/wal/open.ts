@@ -1,4 +1,5 @@
-// writer.ts: makes a log, or opens the one that is there, for appending.
+// This module creates a new write-ahead log (WAL), or opens an existing one for appending and
+// repairs a torn write at its end.
 import path from 'node:path'
 import type { FileHandle, Files } from '../../platform/files.js'
 import type { Entry, HardState } from '../../protocol/etcd/gen/raft.js'
@@ -23,21 +24,21 @@ export interface OpenedWal extends Pick<WalContents, 'metadata' | 'hardState' | 
   wal: Wal
 }
 
-/** What a new log holds from its first moment on. */
+/** The records that a new WAL contains from the start. */
 interface InitialRecords {
   hardState: HardState
   entries: readonly Entry[]
 }
 
-/** A log that is on disk, under a name that readers pass over. */
+/** A new WAL that is on disk under a temporary name, which readers ignore. */
 interface PreparedWal {
-  /** Gives the log its name, lastingly. */
+  /** Durably renames the WAL to its final name and returns it, open for appending. */
   publish(): Promise<Wal>
-  /** Leaves it as it is; the next log takes its place. */
+  /** Closes the temporary file and leaves it in place. The next new WAL replaces it. */
   abandon(): Promise<void>
 }
 
-/** Makes a new log in `dir`, which holds none; it appears there complete or not at all. */
+/** Atomically creates a WAL in `dir`, which must not already contain one. */
 export async function createWal(
   dir: string,
   metadata: WalMetadata,
@@ -48,9 +49,10 @@ export async function createWal(
 }
 
 /**
- * The first half of createWal(). `dir` may be there before and hold other files: the top of a disk
- * has `lost+found`, and neither a mount point nor a link can be replaced by a directory made beside
- * it. So the first segment is made inside, as etcd makes its next ones.
+ * Does the first half of `createWal`: it writes the WAL without publishing it. `dir` may already
+ * exist and contain other files, such as `lost+found` at the root of a disk. A mount point or a
+ * symbolic link cannot be replaced by renaming a sibling directory, so the first segment is created
+ * inside `dir`, in the same way that etcd creates later segments.
  */
 export async function prepareWal(
   dir: string,
@@ -105,8 +107,9 @@ export async function prepareWal(
 }
 
 /**
- * Reads the log after `from`, whose snapshot record must be in it, and opens it for appending.
- * A torn tail is cut off, once; anything else that does not check is a CorruptionError.
+ * Reads the WAL after the snapshot `from`, which must have a record in it, and opens the WAL for
+ * appending. A torn write at the end is truncated, at most once. Any other damage causes a
+ * CorruptionError.
  */
 export async function openWal(
   dir: string,
@@ -117,8 +120,8 @@ export async function openWal(
   const { metadata, hardState, entries, segments, last, lastIndex, end } = content
   const handle = await options.files.open(`${dir}/${last.name}`, 'write')
   try {
-    // What stands behind a clean end was never synced. Written over in part, it would look like
-    // a damaged record.
+    // Any bytes after a clean end were never synced. Zero them, because they would look like a
+    // damaged record if they were partly overwritten.
     await zeroTail(handle, end.offset, options.segmentBytes ?? defaultSegmentBytes)
   } catch (error) {
     await handle.close()
@@ -152,8 +155,8 @@ async function readAndRepair(dir: string, from: SnapshotPosition, options: WalOp
 const copyChunkBytes = 1024 * 1024
 
 /**
- * Ends a torn segment at `offset`, lastingly. The file as it was found is kept beside it as
- * NAME.broken, because what is cut off may be of use to a person.
+ * Durably truncates a torn segment at `offset`. The original file is first copied to NAME.broken,
+ * because the truncated data may be useful to an operator.
  */
 async function repairSegment(
   { dir, name }: { dir: string; name: string },
@@ -167,7 +170,10 @@ async function repairSegment(
   await handle.sync()
 }
 
-/** Copies without writing stretches of zeros: most of a segment was never written. */
+/**
+ * Copies a file without writing its all-zero chunks, because most of a segment has never been
+ * written.
+ */
 async function copySparse(source: FileHandle, targetFile: string, files: Files): Promise<void> {
   await files.remove(targetFile)
   await using copy = await files.open(targetFile, 'create')

@@ -1,9 +1,12 @@
-// reader.ts: what the records of a log say together: whose it is, its state, its entries.
+// This module replays the records of a write-ahead log (WAL) to recover its metadata, its hard
+// state and its entries.
 //
-// An entry replaces the one of the same index and all after it, because a new leader may
-// overwrite what was never committed. Otherwise indexes must follow each other without a gap.
-// The checksums do not cover the type of a record. A record read as another type makes a state
-// or a term that goes back, or an entry in place of a committed one: all taken for damage.
+// An entry replaces the existing entry with the same index and all later ones, because a new leader
+// may overwrite uncommitted entries. Apart from that, indexes must be contiguous.
+//
+// The checksums do not cover a record's type. A record that is read as the wrong type shows up as a
+// hard state or term that moves backward, or as an entry that replaces a committed one. All of
+// these are treated as corruption.
 import { Entry, HardState } from '../../protocol/etcd/gen/raft.js'
 import { Metadata, SnapshotRecord } from '../../protocol/etcd/gen/wal.js'
 import { CorruptionError } from '../errors.js'
@@ -14,25 +17,26 @@ import { listSegments, type Segment, type WalOptions } from './segment.js'
 export type { SnapshotPosition, WalMetadata } from './record.js'
 export type { WalOptions } from './segment.js'
 
-/** A log read up to its last good record. */
+/** The contents of a WAL up to its last valid record. */
 export interface WalContents {
   metadata: WalMetadata
   hardState: HardState
-  /** After the snapshot that was asked for, contiguous. */
+  /** The contiguous entries after the requested snapshot. */
   entries: Entry[]
   /** All snapshot records that were read, in file order. */
   snapshots: SnapshotPosition[]
-  /** Index of the last entry in the log, or of the snapshot if that is further. */
+  /** The index of the last entry in the log, or the snapshot's index if that is higher. */
   lastIndex: number
-  /** All that are in the directory, oldest first. */
+  /** All segments in the directory, oldest first. */
   segments: Segment[]
   last: Segment
   end: SegmentEnd
 }
 
 /**
- * Positions of all snapshot records whose entry is known to be committed, ascending. Reads the
- * whole log and verifies every checksum in it; a torn tail is no error here.
+ * Returns the positions of all snapshot records whose entry is known to be committed, in ascending
+ * order. It reads the whole WAL and verifies every checksum, but it tolerates a torn write at the
+ * end.
  */
 export async function readWalSnapshots(
   dir: string,
@@ -46,8 +50,8 @@ export async function readWalSnapshots(
 }
 
 /**
- * Reads the log after the snapshot `from`. Without one the whole log is checked, from the first
- * segment that is still there, and no entries are kept.
+ * Reads the WAL after the snapshot `from`. If `from` is undefined, it verifies all remaining
+ * segments and returns no entries.
  */
 export async function readWal(
   dir: string,
@@ -76,7 +80,10 @@ export async function readWal(
   return { ...replayer.finish(endLocation, end.torn !== undefined), segments, last, end }
 }
 
-/** Drops the segments before the one in which entry `from.index` + 1 is looked for. */
+/**
+ * Returns the segments that are needed to read from entry `from.index + 1`, and checks that their
+ * sequence numbers are contiguous.
+ */
 function segmentsFrom(
   dir: string,
   allSegments: readonly Segment[],
@@ -101,21 +108,22 @@ function segmentsFrom(
   return segments
 }
 
-/** Where in a log something stands. */
+/** A position in a WAL segment file. */
 interface RecordLocation {
   file: string
   offset: number
 }
 
+/** Accumulates the contents of a WAL from its records, which must be applied in file order. */
 class WalReplayer {
   readonly #startSnapshot: SnapshotPosition | undefined
   readonly #entries: Entry[] = []
   readonly #snapshots: SnapshotPosition[] = []
   #metadata: { data: Buffer; value: WalMetadata } | undefined
   #hardState: HardState = { term: 0, vote: 0n, commit: 0 }
-  /** Term of the entry at the snapshot's index, as the log has it so far. */
+  /** The term of the entry at the snapshot's index, according to the records read so far. */
   #termAtSnapshot: number | undefined
-  /** Index of the last entry read, of those that are not kept too. */
+  /** The index of the last entry read, including entries that are not retained. */
   #lastIndex = 0
 
   constructor(from: SnapshotPosition | undefined) {
@@ -184,7 +192,7 @@ class WalReplayer {
     if (this.#startSnapshot === undefined) return
     const position = entry.Index - this.#startSnapshot.index - 1
     if (position < 0) {
-      // It replaces everything behind it, what would be kept too.
+      // An entry at or before the snapshot replaces all later entries, including the retained ones.
       this.#entries.length = 0
       this.#termAtSnapshot = position === -1 ? entry.Term : undefined
       return
@@ -213,7 +221,8 @@ class WalReplayer {
         `term ${this.#startSnapshot.term}`,
       )
     }
-    // A leader sent it, because this log did not agree with it: it replaced the whole log.
+    // If the log does not match the snapshot, the snapshot came from a leader and replaced the
+    // whole log.
     if (this.#termAtSnapshot !== term) {
       this.#entries.length = 0
       this.#lastIndex = index
@@ -221,7 +230,10 @@ class WalReplayer {
     this.#termAtSnapshot = term
   }
 
-  /** `isTorn`: what follows will be cut off, so a missing part may be in there. */
+  /**
+   * Checks that the log is complete and returns its contents. `isTorn` means that a torn record
+   * follows `end`; it will be truncated and may contain whatever is missing.
+   */
   finish(end: RecordLocation, isTorn: boolean): Omit<WalContents, 'segments' | 'last' | 'end'> {
     if (this.#metadata === undefined) throw corruptionError(end, 'the end', 'metadata')
     const from = this.#startSnapshot

@@ -1,15 +1,15 @@
-// record.ts: one record of the log as bytes, both ways.
+// This module encodes and decodes the records of the write-ahead log (WAL).
 //
-// A record is a protobuf message in a frame that starts and ends on a multiple of eight bytes:
+// A record is a protobuf message in a frame that is aligned to eight bytes:
 //
-//     offset 0   u64 LE  length word: bits 0-55 = n, bits 56-63 = 0, or 0x80 | pad
+//     offset 0   u64 LE  length field: bits 0-55 = n, bits 56-63 = 0, or 0x80 | pad
 //     offset 8   n       08 TYPE  10 CRC  [1a LENGTH DATA]
-//     8 + n      pad     zeros, (8 - n mod 8) mod 8 of them
+//     8 + n      pad     (8 - n mod 8) mod 8 zero bytes
 //
-// CRC is the running CRC-32C over the data of all records so far, this one included. Entries and
-// states are encoded here by hand, straight into the buffer that goes to disk: every write to
-// the store passes through. The bytes are those of etcd 3.4 to 3.6, which write each scalar even
-// when it is zero and leave DATA out when it is empty.
+// CRC is the running CRC-32C over the data of all records up to and including this one. Entries and
+// hard states are encoded by hand, directly into the write buffer, because every write to the store
+// passes through here. The bytes match etcd 3.4 to 3.6, which write every scalar even if it is zero
+// and omit DATA if it is empty.
 import assert from 'node:assert/strict'
 import type { ConfState, Entry, HardState } from '../../protocol/etcd/gen/raft.js'
 import { Metadata, SnapshotRecord } from '../../protocol/etcd/gen/wal.js'
@@ -18,33 +18,42 @@ import { crc32c } from '../crc32c.js'
 
 export const RecordType = { metadata: 1, entry: 2, state: 3, crc: 4, snapshot: 5 } as const
 
-/** Whose log it is; stands at the head of every segment. */
+/** The member and cluster that a WAL belongs to. It is stored at the start of every segment. */
 export interface WalMetadata {
   nodeId: bigint
   clusterId: bigint
 }
 
-/** A snapshot that the log may be read from: the state after this entry is kept elsewhere. */
+/**
+ * The position of a snapshot, from which the WAL can be replayed. The state up to this entry is
+ * stored outside the WAL.
+ */
 export interface SnapshotPosition {
   index: number
   term: number
-  /** Who had a vote then; etcd notes it since 3.5. */
+  /** The Raft configuration at the snapshot. etcd has recorded it since 3.5. */
   confState?: ConfState | undefined
 }
 
 export const frameHeaderBytes = 8
 
-/** Most bytes around the data of a record: length word, three tags, type, crc, length, padding. */
+/**
+ * The maximum overhead around a record's data: the length field, three tags, the type, the CRC, the
+ * data length and the padding.
+ */
 const frameOverheadBytesMax = frameHeaderBytes + 3 + 1 + 5 + 5 + 7
 
-/** Most bytes of an entry before its data, or of a state: tags and varints of 64 bits. */
+/**
+ * The maximum size of an encoded hard state, or of the fields that precede an entry's data. Both
+ * consist of tags and 64-bit varints.
+ */
 export const entryHeaderBytesMax = 64
 
-/** Collects frames for one write. The running checksum goes on from frame to frame. */
+/** Encodes records into a buffer for one write, and maintains the running checksum across them. */
 export class RecordWriter {
   #buffer = Buffer.allocUnsafe(16 * 1024)
   length = 0
-  /** Running checksum over all records written so far. */
+  /** The running checksum over all records encoded so far. */
   crc: number
   readonly #prefix = Buffer.allocUnsafe(entryHeaderBytesMax)
 
@@ -52,20 +61,25 @@ export class RecordWriter {
     this.crc = crc
   }
 
-  /** What was collected; a view that is good until the next change. */
+  /** The encoded frames, as a view that is valid until the next change to this writer. */
   get bytes(): Buffer {
     return this.#buffer.subarray(0, this.length)
   }
 
-  /** Forgets what was collected. The running checksum stays, or returns to an earlier value. */
+  /**
+   * Discards the encoded frames. The running checksum is kept, unless `crc` resets it to an earlier
+   * value.
+   */
   clear(crc = this.crc): void {
     this.length = 0
     this.crc = crc
-    // One huge batch must not keep its memory for ever.
+    // Do not keep the memory of one huge batch forever.
     if (this.#buffer.length > retainedBufferBytesMax) this.#buffer = Buffer.allocUnsafe(16 * 1024)
   }
 
-  /** The record that opens a segment: carries the running value, adds nothing to it. */
+  /**
+   * Adds the CRC record that starts a segment. It stores the running checksum without changing it.
+   */
   addChecksum(): void {
     this.#addFrame(RecordType.crc, emptyBuffer, emptyBuffer)
   }
@@ -94,7 +108,10 @@ export class RecordWriter {
     this.#addFrame(RecordType.state, prefix, emptyBuffer, offset)
   }
 
-  /** Adds a record whose data is `headSize` bytes of `head`, and `tail`. Neither is kept. */
+  /**
+   * Adds a record whose data is the first `headSize` bytes of `head` followed by `tail`. Both are
+   * copied.
+   */
   #addFrame(type: number, head: Uint8Array, tail: Uint8Array, headSize = head.length): void {
     const size = headSize + tail.length
     this.#reserve(size + frameOverheadBytesMax)
@@ -109,7 +126,7 @@ export class RecordWriter {
     if (size > 0) {
       buffer[offset++] = 0x1a
       offset = writeVarint(buffer, offset, size)
-      // A head has a few bytes, for which a call of set() costs more than this.
+      // `head` has only a few bytes, so a loop is faster than `set()`.
       for (let i = 0; i < headSize; i++) buffer[offset++] = head[i] as number
       buffer.set(tail, offset)
       offset += tail.length
@@ -131,12 +148,15 @@ export class RecordWriter {
   }
 }
 
-/** A buffer that grew beyond this is given back after the write it was needed for. */
+/** A buffer that has grown beyond this size is released after the write that needed it. */
 const retainedBufferBytesMax = 4 * 1024 * 1024
 
 const emptyBuffer = Buffer.alloc(0)
 
-/** Writes all of an encoded entry that comes before its data; returns where that ends. */
+/**
+ * Writes the fields of an encoded entry that precede its data, and returns the offset just past
+ * them.
+ */
 export function writeEntryHeader(buffer: Buffer, start: number, entry: Entry): number {
   const { Type, Term, Index, Data } = entry
   let offset = writeVarintField(buffer, start, 0x08, Type)
@@ -154,7 +174,7 @@ function putUint32(buffer: Buffer, offset: number, value: number): void {
 }
 
 function writeVarintField(buffer: Buffer, offset: number, tag: number, value: number): number {
-  // Not assert() itself: it would have the text made for every field of every entry.
+  // `assert()` is avoided here because it would build the message for every field of every entry.
   if (!Number.isSafeInteger(value) || value < 0) assert.fail(`${value} does not fit a record`)
   buffer[offset] = tag
   return writeVarint(buffer, offset + 1, value)
@@ -162,11 +182,14 @@ function writeVarintField(buffer: Buffer, offset: number, tag: number, value: nu
 
 export interface FrameHeader {
   recordBytes: number
-  /** Bytes of zeros after it. */
+  /** The number of zero bytes after the record. */
   padBytes: number
 }
 
-/** Reads the length word at `at`; undefined where it is zero, which ends a segment's data. */
+/**
+ * Reads the length field at `offset`. Returns undefined if it is zero, which marks the end of a
+ * segment's data.
+ */
 export function readFrameHeader(buffer: Buffer, offset: number): FrameHeader | undefined {
   const low = buffer.readUInt32LE(offset)
   const high = buffer.readUInt32LE(offset + 4)
@@ -184,7 +207,10 @@ export interface LogRecord {
   data: Buffer
 }
 
-/** Decodes the record in [start, end) of `buffer`; its data stays a view. Undefined: not one. */
+/**
+ * Decodes the record in [start, end) of `buffer`, or returns undefined if it is malformed. The
+ * record's data is a view of `buffer`.
+ */
 export function decodeRecord(buffer: Buffer, start: number, end: number): LogRecord | undefined {
   const record: LogRecord = { type: 0, crc: 0, data: emptyBuffer }
   let offset = start
@@ -208,7 +234,7 @@ export function decodeRecord(buffer: Buffer, start: number, end: number): LogRec
   return record
 }
 
-/** Where a field's value ends; undefined for a wire type that no message uses. */
+/** Returns the end offset of a field's value, or undefined for an unsupported wire type. */
 function fieldEnd(
   wireType: number,
   offset: number,

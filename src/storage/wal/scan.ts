@@ -1,13 +1,14 @@
-// scan.ts: reads the records of one segment, verifies the checksum chain, and says how it ends.
+// This module reads the records of one WAL segment, verifies the checksum chain, and classifies how
+// the segment ends:
 //
-//     clean    at the end of the file, or at a length word of zero; what follows is of no account
-//     torn     in the middle of a write that a crash interrupted: last segment only, and the
-//              file is too short for its last record, or a sector of that record is all zeros,
-//              never having reached the disk
-//     corrupt  anything else that does not parse or check: thrown, never repaired
+//     clean    At the end of the file or at a zero length field. Anything after that is ignored.
+//     torn     In a write that a crash interrupted. This applies only to the last segment, and
+//              only if the file is too short for its last record or a sector of that record is
+//              all zeros because it never reached the disk.
+//     corrupt  At anything else that fails to parse or verify. This is thrown and never repaired.
 //
-// A sector is 512 bytes, aligned to the file. The rules are etcd's; 3.4 alone also refuses a
-// length word of 10 MiB or more, where later versions see a torn write.
+// A sector is 512 bytes, aligned to the start of the file. These are etcd's rules, except that etcd
+// 3.4 also rejects a length of 10 MiB or more, which later versions treat as a torn write.
 
 import type { FileHandle } from '../../platform/files.js'
 import { crc32c } from '../crc32c.js'
@@ -22,27 +23,33 @@ import {
 
 interface ScanTarget {
   handle: FileHandle
-  /** Path, for messages. */
+  /** The path of the segment, for error messages. */
   file: string
-  /** Only the last segment of a log can be torn. */
+  /** Whether this is the last segment of the WAL, which is the only one that can be torn. */
   isLast: boolean
 }
 
 export interface SegmentEnd {
-  /** Where the last good record ends. */
+  /** The offset just past the last valid record. */
   offset: number
-  /** What is wrong behind it; undefined when the end is clean. */
+  /** A description of the torn record at `offset`, or undefined if the segment ends cleanly. */
   torn: string | undefined
-  /** The running checksum there. */
+  /** The running checksum at `offset`. */
   crc: number
 }
 
-/** Called for each record but checksums, in order; `offset` is where its frame starts. */
+/**
+ * Called in order for each record except CRC records. `offset` is the start of the record's frame.
+ */
 type OnRecord = (record: LogRecord, offset: number) => void
 
 const readChunkBytes = 256 * 1024
 const sectorBytes = 512
 
+/**
+ * Passes each record of a segment to `onRecord` and returns how the segment ends. `initialCrc` is
+ * the running checksum at the end of the previous segment, or 0 if reading starts here.
+ */
 export async function scanSegment(
   target: ScanTarget,
   initialCrc: number,
@@ -74,7 +81,10 @@ export async function scanSegment(
   }
 }
 
-/** Where a scan stands: end of the last good record, and the checksum up to there. */
+/**
+ * The state of a scan: the end offset of the last valid record, and the running checksum at that
+ * offset.
+ */
 class SegmentScanner {
   readonly #target: ScanTarget
   #offset = 0
@@ -94,12 +104,15 @@ class SegmentScanner {
     return this.end(found)
   }
 
-  /** Checks one record and hands it on. Returns the end of the segment if it is torn. */
+  /**
+   * Verifies one record and passes it to `onRecord`. If the record is torn, returns the end of the
+   * segment instead.
+   */
   processRecord(body: Buffer, recordBytes: number, onRecord: OnRecord): SegmentEnd | undefined {
     const record = decodeRecord(body, 0, recordBytes)
     if (record === undefined) return this.#tornOrCorrupt(body, 'no record', 'a record')
     if (record.type === RecordType.crc) {
-      // Reading may start at any segment, so the first checksum is taken as it stands.
+      // Reading can start at any segment, so the first CRC record is accepted without verification.
       if (this.#crc !== 0 && this.#crc !== record.crc) {
         throw this.#corruptionError(`checksum ${hex(record.crc)}`, hex(this.#crc))
       }
@@ -128,7 +141,7 @@ class SegmentScanner {
   }
 }
 
-/** Whether one of the sectors that `body` covers, or its part of one, is all zeros. */
+/** Returns whether the part of `body` that lies in any one sector is all zeros. */
 function hasZeroSector(body: Buffer, fileOffset: number): boolean {
   let offset = 0
   while (offset < body.length) {
@@ -139,14 +152,17 @@ function hasZeroSector(body: Buffer, fileOffset: number): boolean {
   return false
 }
 
-/** The part of a file in memory. Each fill makes a new buffer: entries are views of the old one. */
+/**
+ * A sliding read buffer over a file. Each refill allocates a new buffer, because decoded entries
+ * are views of the old one.
+ */
 class ReadBuffer {
   buffer = Buffer.alloc(0)
-  /** Next byte to be taken, within the buffer. */
+  /** The position of the next unread byte in `buffer`. */
   position = 0
   readonly #handle: FileHandle
   readonly #size: number
-  /** File offset at which the buffer ends. */
+  /** The file offset at which `buffer` ends. */
   #end = 0
 
   constructor(handle: FileHandle, size: number) {
@@ -154,12 +170,12 @@ class ReadBuffer {
     this.#size = size
   }
 
-  /** Bytes of the file from the next one on. */
+  /** The number of unread bytes in the file, including the buffered ones. */
   get remainingBytes(): number {
     return this.#size - this.#end + this.buffer.length - this.position
   }
 
-  /** Makes at least `count` bytes available; there must be as many left in the file. */
+  /** Buffers at least `count` unread bytes. The file must have that many left. */
   async fill(count: number): Promise<void> {
     const bufferedBytes = this.buffer.length - this.position
     if (bufferedBytes >= count) return

@@ -1,33 +1,35 @@
-// segment.ts: the files of a log, by name and size.
+// This module names and lists the segment files that make up a write-ahead log (WAL).
 //
 //     member/wal/0000000000000000-0000000000000000.wal    sequence 0, entries from 0
 //     member/wal/0000000000000001-0000000000002711.wal    sequence 1, entries from 10001
-//     member/wal/0.tmp, 1.tmp                             not complete yet, or made ahead
+//     member/wal/0.tmp, 1.tmp                             incomplete or preallocated segments
 //     member/wal/*.wal.broken                             copies made before a repair
 //
-// The name's second number is the index of the first entry that the file may hold. A segment is
-// given its full length when it is made and reads as zeros behind its last record; the length
-// is only noted, not filled, so that making one costs no time.
+// The second number in a name is the index of the first entry that the file may contain. A segment
+// is extended to its full length when it is created, and reads as zeros after its last record. The
+// file is sparse, so creating it is fast.
 import type { FileHandle, Files } from '../../platform/files.js'
 import type { Log } from '../../platform/log.js'
 
-/** etcd's: 64 million bytes, not 64 MiB. */
+/** etcd's segment size, which is 64 million bytes and not 64 MiB. */
 export const defaultSegmentBytes = 64_000_000
 
-/** A segment has this name until it is complete. */
+/** The name of a segment while it is being created. */
 export const tempSegmentName = '0.tmp'
 
 export interface WalOptions {
   files: Files
   log: Log
-  /** A segment that an append has filled to here is closed and the next one begun. */
+  /**
+   * When an append fills a segment to this size, the segment is closed and a new one is started.
+   */
   segmentBytes?: number
 }
 
 export interface Segment {
   name: string
   sequence: number
-  /** Index of the first entry that it may hold. */
+  /** The index of the first entry that the segment may contain. */
   index: number
 }
 
@@ -44,7 +46,7 @@ export function parseSegmentName(name: string): Segment | undefined {
   return { name, sequence, index }
 }
 
-/** The segments in `dir`, oldest first. Names that do not belong there are mentioned. */
+/** Lists the segments in `dir`, oldest first, and logs a warning for each unexpected file. */
 export async function listSegments(dir: string, { files, log }: WalOptions): Promise<Segment[]> {
   const segments: Segment[] = []
   for (const name of await files.list(dir)) {
@@ -57,7 +59,7 @@ export async function listSegments(dir: string, { files, log }: WalOptions): Pro
   return segments
 }
 
-/** Makes everything from `end` on read as zeros, up to at least `lengthMin`, lastingly. */
+/** Durably zeroes the file from offset `end` on, and extends it to at least `lengthMin` bytes. */
 export async function zeroTail(handle: FileHandle, end: number, lengthMin: number): Promise<void> {
   const length = Math.max(await handle.size(), lengthMin)
   await handle.truncate(end)

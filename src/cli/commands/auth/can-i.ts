@@ -1,8 +1,9 @@
-// can-i.ts: auth can-i read|write KEY: whether the current user may, told by exit code.
+// `auth can-i read|write KEY` checks whether the current user has a permission, and also reports
+// the result as the exit code.
 //
-// Most users may not read roles, so nobody is asked what the roles say. The answer is the server's
-// own: a transaction without a condition does its first half, and the operation stands in the
-// second. It is never carried out, yet etcd checks the permissions of both halves beforehand.
+// Most users may not read roles, so the command lets the server decide. It sends a transaction
+// without conditions that has the operation in its failure branch. That branch never runs, but etcd
+// checks the permissions of both branches first.
 
 import type { KeyRange } from '../../../connection/key-range.js'
 import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
@@ -29,7 +30,10 @@ export interface PermissionQuery {
 export const declarePermissionArgs = <Flags>(command: ArgsDeclaration<Flags>) =>
   declareRangeArgs(command.argument('<read|write>'))
 
-/** The options of `auth can-i`, and of others that ask who may do what. */
+/**
+ * Returns the `options` function for `auth can-i` or `auth who-can`. `command` is used in error
+ * messages.
+ */
 export const permissionQueryParser =
   (command: string) =>
   (flags: RangeFlags, args: readonly string[]): PermissionQuery => {

@@ -1,5 +1,5 @@
-// who-can.ts: auth who-can read|write KEY: every user and role that may, and by which grants. The
-// roles are read, which only root and members of the role root may ask for.
+// `auth who-can read|write KEY` lists every user and role that has a permission, with the grants
+// that provide it. It reads all roles, which requires the root role.
 
 import { type KeyRange, openEnd } from '../../../connection/key-range.js'
 import { type Permission, Permission_Type } from '../../../protocol/etcd/gen/auth.js'
@@ -10,7 +10,7 @@ import { isPrefixPermission, rolePermissions } from '../../output/response-text.
 import { declarePermissionArgs, type PermissionQuery, permissionQueryParser } from './can-i.js'
 
 interface AccessRow {
-  /** Absent for a role that no user has. */
+  /** The user name, which is absent for a role that no user has. */
   user?: string
   role: string
   grants: string
@@ -65,7 +65,10 @@ async function findAccessRows(ctx: CommandContext, { operation, range }: Permiss
   return rows
 }
 
-/** The fewest grants that cover the range, from left to right; undefined: some of it has none. */
+/**
+ * Returns the fewest grants that cover the range, in key order, or undefined if part of it is not
+ * covered.
+ */
 function findCoveringGrants(
   range: KeyRange,
   grants: readonly Grant[],
@@ -87,7 +90,7 @@ function findCoveringGrants(
   return coveringGrants
 }
 
-/** Exclusive; undefined: there is none. */
+/** Returns the exclusive end of a range, or undefined if it is unbounded. */
 function exclusiveEnd({ key, range_end: end }: KeyRange): Buffer | undefined {
   if (end.length === 0) return Buffer.concat([key, openEnd])
   return end.equals(openEnd) ? undefined : end
@@ -112,7 +115,7 @@ function toRow(coveringGrants: readonly Grant[], user?: string): AccessRow {
 
 const permissionNames = { 0: 'read', 1: 'write', 2: 'readwrite' } as const
 
-/** As `role grant-permission` takes it. */
+/** Formats a permission as the arguments of `role grant-permission`. */
 function formatPermission(permission: Permission): string {
   const { permType, key, range_end: end } = permission
   const kind = permissionNames[permType as keyof typeof permissionNames]

@@ -1,16 +1,19 @@
-// folder.ts: the one argument of the commands on a backup.
+// This module validates and opens the backup directory, which is the only argument of the `backup`
+// subcommands.
 
 import { openStore } from '../../../data/backup/open-store.js'
 import type { Store } from '../../../data/backup/store.js'
 import { isBackup } from '../../../data/keyspace/backup-source.js'
 import { type CommandContext, CommandError, UsageError } from '../../framework/command.js'
 
+/** Returns the only positional argument. `commandName` is used in the error message. */
 export function requireFolderArg(args: readonly string[], commandName: string): string {
   const [folder, ...rest] = args
   if (folder !== undefined && folder !== '' && rest.length === 0) return folder
   throw new UsageError(`backup ${commandName} takes one folder`)
 }
 
+/** Opens an existing backup. Throws if `folder` was not written by `backup follow`. */
 export async function openBackupStore(ctx: CommandContext, folder: string): Promise<Store> {
   if (await isBackup(folder, ctx.files)) return openStore(folder, ctx)
   throw new CommandError(`${folder} is not a folder of \`backup follow\``, { exitCode: 1 })

@@ -1,4 +1,5 @@
-// backup follow <folder>: a snapshot, then every change as it happens, until it is stopped.
+// `backup follow <folder>` runs the backup agent, which takes a snapshot and then records every
+// change until it is stopped.
 import type { Server } from 'node:http'
 import { type BackupAgentDeps, runBackupAgent } from '../../../data/backup/backup-agent.js'
 import { lockStore } from '../../../data/backup/lock.js'
@@ -17,9 +18,9 @@ interface FollowFlags {
 export interface FollowOptions {
   folder: string
   snapshotEveryMs: number
-  /** Only for a bucket. */
+  /** The interval between uploads. It applies only to a backup in an S3 bucket. */
   uploadEveryMs: number
-  /** Where to answer Prometheus. */
+  /** The address on which to serve Prometheus metrics. */
   metrics?: { host: string; port: number }
 }
 
@@ -41,7 +42,7 @@ export const followCommand = defineCommand({
   options: followOptions,
   async run(ctx, options) {
     const { folder, snapshotEveryMs, uploadEveryMs } = options
-    // A stop is no failure, and what has come is synced first.
+    // A signal is a normal way to stop, and the changes received so far are synced first.
     ctx.catchInterrupts()
     const { clock, random, signal } = ctx
     const log = (text: string): void =>
@@ -69,9 +70,12 @@ export const followCommand = defineCommand({
 })
 
 const dayMs = 24 * 60 * 60 * 1000
-/** More would do nothing else than take snapshots. */
+/** With a shorter interval, the agent would do little but take snapshots. */
 const snapshotEveryMsMin = 60_000
-/** The loss of the machine costs so much; each upload costs, too. */
+/**
+ * The default balances the changes that are lost if this machine fails against the cost of each
+ * upload.
+ */
 const uploadEveryMsDefault = 5000
 const uploadEveryMsMin = 100
 

@@ -1,5 +1,6 @@
-// metrics.ts: how a backup is, for Prometheus. How far it reaches the follower knows. The rest is
-// read from the files once an hour, as `backup status` does: others verify and prune them.
+// This module serves the Prometheus metrics of `backup follow`. The backup's current position comes
+// from the running agent. The rest is read from the files once an hour, as `backup status` reads
+// it, because other processes verify and prune them.
 import { createServer, type Server } from 'node:http'
 import type { BackupProgress } from '../../../data/backup/journal.js'
 import { type BackupStatus, backupStatus } from '../../../data/backup/status.js'
@@ -42,6 +43,7 @@ const metrics: readonly Metric[] = [
   { name: 'size_bytes', help: 'All files together.', value: ({ sizeBytes }) => sizeBytes },
 ]
 
+/** Formats a backup's status in the Prometheus text format. */
 export function formatMetrics(status: BackupStatus | undefined): string {
   const lines = metrics.flatMap(({ name, help, value }) => {
     const metricValue = status && value(status)
@@ -53,7 +55,7 @@ export function formatMetrics(status: BackupStatus | undefined): string {
   return `${lines.join('\n')}\n`
 }
 
-/** `HOST:PORT`, as --metrics takes it. */
+/** Parses the `HOST:PORT` value of --metrics. */
 export function parseMetricsAddress(text: string): { host: string; port: number } {
   const [, host = '', port] = /^\[?([^\]]*?)\]?:(\d+)$/.exec(text) ?? []
   if (port === undefined || host === '' || Number(port) > 65_535) {
@@ -66,6 +68,10 @@ const hourMs = 60 * 60 * 1000
 
 type StatusProvider = () => Promise<BackupStatus | undefined>
 
+/**
+ * Returns a function that combines the agent's live position with the status read from the files,
+ * which is cached for an hour and refreshed in the background.
+ */
 export function createStatusProvider(
   store: Store,
   {
@@ -78,7 +84,8 @@ export function createStatusProvider(
   return async () => {
     const position = getPosition()
     const { runAfter = -1 } = position ?? {}
-    // A new run may follow a gap.
+    // Reload when the agent starts a new run of consecutive revisions, because there may be a gap
+    // before it.
     const isStale = clock.wall() - cachedAt.time >= hourMs || runAfter !== cachedAt.runAfter
     if (cachedStatus === undefined || isStale) {
       cachedAt = { time: clock.wall(), runAfter }

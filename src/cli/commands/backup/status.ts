@@ -1,5 +1,5 @@
-// backup status <folder>: how far a backup reaches. With --max-lag it is a probe: exit code 1 when
-// the backup has fallen behind.
+// `backup status <folder>` prints how current and complete a backup is. With --max-lag, it exits
+// with 1 if the backup has fallen behind, for use in monitoring.
 import { type BackupStatus, backupStatus } from '../../../data/backup/status.js'
 import { formatLocalTime } from '../../../data/keyspace/time-spec.js'
 import { CommandError, defineCommand } from '../../framework/command.js'

@@ -1,5 +1,5 @@
-// datascale.ts: a great number of keys at once, and how much more memory the first endpoint
-// uses with them than without.
+// `check datascale` writes a large number of keys and reports how much the memory use of the first
+// endpoint grows.
 
 import { httpGet } from '../../../connection/diagnosis/http-get.js'
 import { ConnectionError } from '../../../connection/errors.js'
@@ -18,7 +18,10 @@ export interface DatascaleOptions extends CheckOptions {
 const keyBytes = 512
 const valueBytes = 512
 
-/** A signal ends the load early; what it left is removed and judged all the same. */
+/**
+ * Runs the check. A signal ends the load early, but the keys are still deleted and the result is
+ * still reported.
+ */
 export async function runDatascale(ctx: CommandContext, options: DatascaleOptions): Promise<void> {
   const { prefix, clients, keyCount } = options
   const hint = `etcdctl del --prefix ${prefix}`
@@ -65,7 +68,7 @@ async function writeKeys(
   }
 }
 
-/** Of the first endpoint, in bytes. */
+/** Returns the resident memory of the first endpoint, in bytes. */
 async function measureMemory(ctx: CommandContext, when: 'before' | 'after'): Promise<number> {
   const { endpoints } = ctx.globals
   const reading = await fetchResidentMemory(endpoints[0] ?? '', ctx)
@@ -79,7 +82,7 @@ async function measureMemory(ctx: CommandContext, when: 'before' | 'after'): Pro
 
 const memoryMetric = 'process_resident_memory_bytes'
 
-/** The bytes, or why they are not known, in etcdctl's words. */
+/** The resident memory in bytes, or etcdctl's message for why it could not be read. */
 type MemoryReading = { bytes: number } | { problem: string }
 
 async function fetchResidentMemory(endpoint: string, { globals, env, clock }: CommandContext) {
@@ -100,5 +103,5 @@ export function parseResidentMemory(metrics: string): MemoryReading {
   return Number.isNaN(bytes) ? { problem: `parse error: ${text} is no number` } : { bytes }
 }
 
-/** A server that says nothing must not stop the check for good. */
+/** A stalled server must not block the check forever. */
 const idleTimeoutMs = 10_000

@@ -1,33 +1,36 @@
-// load.ts: requests, many at a time, and how they fared: what `check` puts a cluster under.
+// This module generates concurrent load for `check` and measures throughput and latency.
 //
-// A fixed number of clients send one request after the other. With a rate, requests come due one
-// by one and wait in a short line for a client that is free; what finds the line full is never
-// sent, so that a server that was slow for a moment is not hit by all that piled up meanwhile.
+// A fixed number of clients each send one request at a time. With a target rate, requests become
+// due at that rate and wait in a short queue for an idle client. Requests that find the queue full
+// are dropped, so that a briefly slow server is not hit by a backlog.
 import type { Clock } from '../../../platform/clock.js'
 
 export interface LoadOptions {
   clients: number
   count?: number
   durationMs?: number
-  /** Requests that come due in a second; absent: as fast as clients are free. */
+  /** The target rate in requests per second. Without it, clients send as fast as they can. */
   perSecond?: number
   send(client: number): Promise<unknown>
-  /** Called after each request, failed or not. */
+  /** Called after each request, whether or not it failed. */
   onDone?(): void
-  /** Aborted: what is under way is waited for, nothing more is sent. */
+  /** When aborted, no new requests are sent, and those in flight are awaited. */
   signal: AbortSignal
 }
 
 export interface LoadReport {
-  /** Requests that went well in each second of the whole time. */
+  /** The average number of successful requests per second. */
   perSecond: number
   slowestSeconds: number
   stddevSeconds: number
-  /** How often each text was the reason of a failure. */
+  /** The number of failures for each error message. */
   errors: ReadonlyMap<string, number>
 }
 
-/** Requests come due in small bunches, this far apart: a timer cannot count microseconds. */
+/**
+ * Requests become due in small batches at this interval, because timers lack microsecond
+ * resolution.
+ */
 const tickMs = 2
 
 export async function runLoad(clock: Clock, load: LoadOptions): Promise<LoadReport> {
@@ -68,7 +71,7 @@ function summarize(
 }
 
 interface Pacer {
-  /** Resolves when a request is due; false when there will be none. */
+  /** Resolves to true when the next request is due, or to false when the load has ended. */
   next(): Promise<boolean>
 }
 

@@ -1,5 +1,5 @@
-// perf.ts: writes at a steady rate for a minute, and a verdict: were there as many as asked
-// for, was none of them slow, were they about equally fast.
+// `check perf` writes at a steady rate for one minute, and passes if the throughput, the slowest
+// request and the standard deviation of the latency are within limits.
 import { type CommandContext, CommandError } from '../../framework/command.js'
 import { errorMessage } from '../../framework/endpoints.js'
 import { catchInterrupts } from '../../framework/interrupts.js'
@@ -16,7 +16,10 @@ export interface PerfOptions extends CheckOptions {
 const keyBytes = 256
 const valueBytes = 1024
 
-/** A signal ends the load early; what it left is removed and judged all the same. */
+/**
+ * Runs the check. A signal ends the load early, but the keys are still deleted and the result is
+ * still reported.
+ */
 export async function runPerf(ctx: CommandContext, options: PerfOptions): Promise<void> {
   const { prefix, clients } = options
   const hint = `'etcdctl del --prefix ${prefix}'`
@@ -54,11 +57,12 @@ async function runTimedLoad(
   }
 }
 
-/** Of the rate that was asked for. */
+/** The fraction of the target rate that the throughput must exceed. */
 const throughputRatioMin = 0.9
 const latencySecondsMax = 0.5
 const stddevSecondsMax = 0.1
 
+/** Compares a load report with the limits, and returns etcdctl's result lines. */
 export function perfVerdict(
   { perSecond, slowestSeconds, stddevSeconds, errors }: LoadReport,
   targetPerSecond: number,
@@ -74,7 +78,7 @@ export function perfVerdict(
   addResult(isEnough, `Throughput is ${rate}`, `FAIL: Throughput too low: ${rate}`)
   const slowest = `${slowestSeconds.toFixed(6)}s`
   const isFast = slowestSeconds <= latencySecondsMax
-  // No FAIL before these two: scripts look for the words as etcdctl prints them.
+  // These two failure lines have no FAIL prefix, because scripts match etcdctl's exact output.
   addResult(isFast, `Slowest request took ${slowest}`, `Slowest request took too long: ${slowest}`)
   const stddev = `${stddevSeconds.toFixed(6)}s`
   addResult(stddevSeconds <= stddevSecondsMax, `Stddev is ${stddev}`, `Stddev too high: ${stddev}`)

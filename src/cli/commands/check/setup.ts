@@ -1,5 +1,5 @@
-// ground.ts: the ground that a check is done on: keys below a prefix of its own, which must
-// be empty before and is empty again afterwards, and the connections that write there.
+// This module sets up and cleans up a `check` run. A check writes under its own prefix, which must
+// be empty beforehand and is emptied afterwards.
 
 import type { Connection } from '../../../connection/connect.js'
 import { prefixRange } from '../../../connection/key-range.js'
@@ -13,12 +13,14 @@ export interface CheckOptions {
   autoDefrag: boolean
 }
 
-/** More sockets would only measure this process: the clients share them. */
+/**
+ * The clients share this many connections. With more, the check would only measure this process.
+ */
 const connectionsMax = 50
 
 /**
- * The connections of that many clients, all of them up. Throws when the prefix has keys; `hint`
- * is the command that removes them.
+ * Opens the connections for `clients` clients and waits until all of them work. Throws if the
+ * prefix has keys; `hint` is the command that deletes them.
  */
 export async function setUpCheck(
   ctx: CommandContext,
@@ -27,7 +29,7 @@ export async function setUpCheck(
 ): Promise<readonly Connection[]> {
   const count = Math.min(clients, connectionsMax)
   const connections = await Promise.all(Array.from({ length: count }, () => ctx.connect({})))
-  // A check counts failures and goes on; this one would be that of every request.
+  // A check counts failed requests and continues, so fail early if the context forbids all writes.
   const guardError = connections[0]?.guard?.refusal()
   if (guardError !== undefined) throw guardError
   const request = { ...prefixRange(argToBytes(prefix)), limit: '1', keys_only: true }
@@ -38,7 +40,7 @@ export async function setUpCheck(
   return connections
 }
 
-/** One put below the prefix: a random suffix, a value of zeros. */
+/** Writes a zero-filled value to a random key under the prefix. */
 export function putRandomKey(
   ctx: CommandContext,
   { kv }: Pick<Connection, 'kv'>,
@@ -47,12 +49,12 @@ export function putRandomKey(
   const suffix = Buffer.alloc(keyBytes)
   suffix.writeUIntBE(ctx.random.below(2 ** 48 - 1), 0, 6)
   const key = Buffer.concat([argToBytes(prefix), suffix])
-  // Without a limit a server that is gone would be waited for, and the check would never end.
+  // Without a deadline, the check would wait forever for a server that has gone away.
   const deadlineMs = ctx.globals.commandTimeoutMs
   return kv.put({ key, value: Buffer.alloc(valueBytes) }, { deadlineMs })
 }
 
-/** Deletes what the check wrote; the flags say what else is to be tidied up. */
+/** Deletes the keys that the check wrote, then compacts and defragments if the flags request it. */
 export async function cleanUpCheck(
   ctx: CommandContext,
   { kv }: Pick<Connection, 'kv'>,
@@ -73,7 +75,7 @@ export async function cleanUpCheck(
   }
 }
 
-/** Lines about requests that failed; none when none did. */
+/** Formats the failed requests by error message. Returns no lines if none failed. */
 export function failureLines(errors: ReadonlyMap<string, number>): string[] {
   if (errors.size === 0) return []
   const lines = [...errors].map(([text, count]) => `FAIL: ERROR(${text}) -> ${count}`)

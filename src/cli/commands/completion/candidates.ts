@@ -1,6 +1,6 @@
-// typed.ts: what the scripts of the shells ask while a person types. For keys and members the words
-// so far say which cluster it is about. It answers at once or with nothing, and never opens a
-// question: not for a password, and not by the command that prints one.
+// This module implements `completion offers`, which the shell completion scripts call to get
+// candidates. Keys and members are fetched from the cluster that the typed flags select. It
+// responds quickly or with nothing, and never prompts for a password or runs a password command.
 
 import { type Connection, connect } from '../../../connection/connect.js'
 import { type KeyRange, prefixRange } from '../../../connection/key-range.js'
@@ -23,21 +23,24 @@ import { parseCommandLine } from '../../framework/parse.js'
 import type { CommandEntry, ResolvedCommand } from '../../framework/resolve-command.js'
 import { resolveSettings } from '../../framework/settings.js'
 
-/** With the start of the process, a person takes no notice. */
+/** The default lookup timeout, short enough to go unnoticed even with process startup added. */
 const timeoutMsDefault = 80
 
-/** TSCTL_COMPLETION is `off`, or how long the cluster may take. */
+/** Returns the lookup timeout from TSCTL_COMPLETION, which is a duration or `off` (0). */
 function lookupTimeoutMs({ TSCTL_COMPLETION: setting }: Environment): number {
   if (setting === 'off') return 0
   return setting ? parseGoDurationMs(setting) : timeoutMsDefault
 }
 
-/** Names that a shell takes as they are. Others would have to be quoted by the rules of each. */
+/**
+ * Matches candidates that need no quoting. Others are omitted, because each shell quotes
+ * differently.
+ */
 const shellSafePattern = /^[\w./@%+,-]+$/
 
 /**
- * The words are as typed, with quotes that the shell has not read yet. The last one may end with an
- * asterisk: see completion-scripts.ts.
+ * Prints the candidates for the last of `args`. The arguments still contain their shell quotes, and
+ * the last one may end with the `*` that the completion scripts append.
  */
 export async function printCandidates(
   ctx: CommandContext,
@@ -61,11 +64,11 @@ export async function printCandidates(
       )
     await ctx.write(lines.join('') + (candidates === 'sources' ? '*\n' : ''))
   } catch {
-    // Whatever it is, nobody has asked to hear of it.
+    // Completion must never print errors.
   }
 }
 
-/** `--color=a` is three words for bash. */
+/** Rejoins arguments that bash has split at `=` and `:`, such as the three parts of `--color=a`. */
 function rejoinArgs(args: readonly string[]): string[] {
   const joinedArgs: string[] = []
   for (const [index, arg] of args.entries()) {
@@ -120,7 +123,7 @@ async function connectWithoutPrompt(
   const parsed = parseCommandLine(remainingArgs, flags)
   const context = (await loadCurrentContext({ parsed, env, program }))()
   const settings = resolveSettings({ parsed, env }, context)
-  // Nobody without a password logs in.
+  // An empty password makes the connection skip authentication instead of prompting.
   const deps = { password: async () => '', resolveSrv: async () => [], warn: () => undefined }
   const options =
     context === undefined
@@ -129,22 +132,22 @@ async function connectWithoutPrompt(
   return connect({ ...options, dialTimeoutMs: timeoutMs }, { clock, random, env, lookup, signal })
 }
 
-/** What each range begins with: at most so many keys. */
+/** Fetches up to `max` keys from the start of each range. */
 type FetchFirstKeys = (ranges: readonly KeyRange[], max: number) => Promise<readonly FirstKeys[]>
 
-/** A person reads no more. */
+/** More candidates than this are not useful in a shell. */
 const candidatesMax = 100
 
 const separator = '/'.charCodeAt(0)
 
 /**
- * What a key that is being typed may go on with, up to the next separator:
+ * Returns the completions of a partial key, up to the next separator:
  *
- *     /ap        /app/              (not the million keys below it)
+ *     /ap        /app/              (not the million keys under it)
  *     /app/m     /app/mode  /app/more/
  *
- * Names that have many keys are jumped over, and looked for many at a time: see name-search.ts. So
- * the answer takes a few small questions to one member, however much there is below.
+ * `NameSearch` skips over prefixes with many keys and probes several ranges at once, so this takes
+ * only a few small requests to one member, however many keys there are.
  */
 export async function completeKey(
   partial: Buffer,
@@ -174,5 +177,5 @@ export async function completeKey(
   return names.slice(0, candidatesMax)
 }
 
-/** Keys of a range that may be all there is. */
+/** The key limit when reading a range that may be small enough to fetch whole. */
 const readKeysMax = 64

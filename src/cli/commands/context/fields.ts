@@ -1,5 +1,5 @@
-// fields.ts: what `context set` writes: the global flags that were given, or else the variables
-// that are set, as the fields of a context.
+// This module converts the global flags, or the environment variables that are set, to the context
+// fields that `context set` saves.
 import path from 'node:path'
 import type { Environment } from '../../framework/command.js'
 import type { ContextFields } from '../../framework/contexts/edit.js'
@@ -7,7 +7,7 @@ import { contextFlags } from '../../framework/contexts/file.js'
 import type { GlobalFlag } from '../../framework/global-flags.js'
 import { formatFlagValue, parseEnvVariable } from '../../framework/settings.js'
 
-/** Global flags that were given, with their values. */
+/** The global flags that were set explicitly, with their values. */
 export interface ExplicitFlags {
   readonly explicitFlags: ReadonlySet<string>
   readonly values: Readonly<Record<string, unknown>>
@@ -28,11 +28,14 @@ function collectFields(getValue: (flag: GlobalFlag) => unknown): ContextFields {
   return replaceCredentials(fields)
 }
 
-/** insecure-skip-tls-verify as the file has it: insecureSkipTlsVerify. */
+/** Converts a flag name to a field name: insecure-skip-tls-verify becomes insecureSkipTlsVerify. */
 const fieldName = (name: string): string =>
   name.replaceAll(/-(.)/g, (_, letter: string) => letter.toUpperCase())
 
-/** An empty value takes the field away. */
+/**
+ * Converts a flag's value to its stored form. An empty value yields undefined, which removes the
+ * field.
+ */
 function toFieldValue(flag: GlobalFlag, value: unknown): string | readonly string[] | undefined {
   if (flag.key === 'endpoints' && Array.isArray(value)) return value.map(absoluteEndpoint)
   if (Array.isArray(value)) return value.map(String)
@@ -42,13 +45,15 @@ function toFieldValue(flag: GlobalFlag, value: unknown): string | readonly strin
   return isFile ? path.resolve(text) : text
 }
 
-/** A socket may be named from the folder that the user is in. */
+/** Makes the path of a Unix socket absolute, so that the context works from any directory. */
 function absoluteEndpoint(text: string): string {
   const [, scheme, socket] = /^(unixs?):(?:\/\/)?([^/].*)$/i.exec(text.trim()) ?? []
   return socket === undefined ? text.trim() : `${scheme}://${path.resolve(socket)}`
 }
 
-/** Who the user is is said as a whole: nothing of an earlier user stays beside a new one. */
+/**
+ * Replaces the credentials as a whole, so that nothing from a previous user remains with a new one.
+ */
 function replaceCredentials(fields: ContextFields): ContextFields {
   const { user, password, authJwtToken: token } = fields
   const clearedCredentials = { user: undefined, password: undefined, passwordCommand: undefined }

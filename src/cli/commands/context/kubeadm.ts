@@ -1,10 +1,11 @@
-// kubeadm.ts: what kubeadm left on a control plane about its etcd, as the fields of a context:
+// This module derives the fields of a context from kubeadm's files on a control plane node:
 //
-//     /etc/kubernetes/pki/etcd/       ca.crt, and a certificate that may ask for health
-//     /etc/kubernetes/manifests/      etcd.yaml: where the member listens, where its files are;
-//                                     kube-apiserver.yaml: all there is of an etcd elsewhere
+//     /etc/kubernetes/pki/etcd/       ca.crt and a client certificate for health checks
+//     /etc/kubernetes/manifests/      etcd.yaml: the member's URLs and certificate paths
+//                                     kube-apiserver.yaml: the only source for an external etcd
 //
-// Any will do. Manifests name files as the pod sees them; its volumes say where they are.
+// Any one of these is enough. Manifests contain paths inside the pod, which are mapped to host
+// paths through the pod's volumes.
 import path from 'node:path'
 import { parse } from 'yaml'
 import type { Files } from '../../../platform/files.js'
@@ -16,7 +17,10 @@ export const kubeadmFolder = '/etc/kubernetes/pki/etcd'
 
 const defaultEndpoint = 'https://127.0.0.1:2379'
 
-/** `place` is the folder of certificates, that of kubeadm, that of manifests, or a manifest. */
+/**
+ * Returns the context fields for `location`, which is the certificate directory, kubeadm's
+ * directory, the manifest directory, or a manifest file.
+ */
 export async function kubeadmFields(location: string, files: Files): Promise<ContextFields> {
   const absolutePath = path.resolve(location)
   const stat = await files.stat(absolutePath)
@@ -31,7 +35,7 @@ export async function kubeadmFields(location: string, files: Files): Promise<Con
     if (keyPair === undefined) continue
     const manifests = path.join(folder, '..', '..', 'manifests')
     const manifest = await findManifest([manifests], files)
-    // Without its own pod etcd runs elsewhere, and takes other certificates.
+    // Without an etcd pod, etcd is external and needs the API server's client certificate.
     if (manifest?.endsWith(apiServerManifest)) return fieldsFromManifest(manifest, files)
     const endpoints =
       manifest === undefined ? [defaultEndpoint] : (await readPod(manifest, files)).endpoints
@@ -61,7 +65,10 @@ async function findManifest(folders: readonly string[], files: Files): Promise<s
   return undefined
 }
 
-/** The first may only ask; the server's own serves as a client's, too. */
+/**
+ * Finds a client certificate and key. The health check certificate is preferred; the server and
+ * peer certificates also work for clients.
+ */
 async function findClientKeyPair(folder: string, files: Files): Promise<ContextFields | undefined> {
   for (const name of ['healthcheck-client', 'server', 'peer']) {
     const [cert, key] = [path.join(folder, `${name}.crt`), path.join(folder, `${name}.key`)]
@@ -79,9 +86,9 @@ async function fieldsFromManifest(manifest: string, files: Files): Promise<Conte
 
 interface Pod {
   readonly endpoints: readonly string[]
-  /** On this machine. */
+  /** The paths of the TLS files on the host. */
   readonly files: Readonly<Record<'cacert' | 'cert' | 'key', string | undefined>>
-  /** The API server's, whose files are those of a client. */
+  /** Whether this is the API server's pod, whose TLS files are already those of a client. */
   readonly isClient: boolean
 }
 
@@ -122,7 +129,10 @@ async function readPod(manifest: string, files: Files): Promise<Pod> {
   }
 }
 
-/** This machine first: the others are the same member by other ways. */
+/**
+ * Returns the member's client URLs. Loopback URLs are preferred, because the others lead to the
+ * same member.
+ */
 function memberClientUrls(flags: ReadonlyMap<string, string>): readonly string[] {
   const urls = flags.get('listen-client-urls') ?? flags.get('advertise-client-urls') ?? ''
   const loopbackUrls = parseCsvList(urls).filter((url) => /\/\/(127\.|localhost|\[::1\])/.test(url))
@@ -147,7 +157,10 @@ interface Container {
   readonly mounts: readonly { readonly name: string; readonly mountPath: string }[]
 }
 
-/** What is needed of a pod, whatever else stands where. */
+/**
+ * Extracts the containers and host path volumes from a pod manifest, tolerating any other
+ * structure.
+ */
 function parsePodSpec(pod: unknown) {
   const spec = getField(pod, 'spec')
   const containers = asArray(getField(spec, 'containers')).map(

@@ -1,5 +1,5 @@
-// defrag --data-dir: for a member that does not run, because its disk or its quota is full, for
-// instance. etcdctl had it up to 3.5, etcdutl has it since.
+// `defrag --data-dir` defragments the database of a stopped member, for example one whose disk or
+// quota is full. etcdctl had this flag up to 3.5; since then it belongs to etcdutl.
 
 import { createEtcdutlLog } from '../../../data/snapshot/etcdutl-log.js'
 import { defragmentMember, type StoppedMemberDeps } from '../../../data/snapshot/stopped-member.js'
@@ -11,20 +11,20 @@ import { humanSize } from '../../output/numbers.js'
 
 export interface OfflineOptions {
   dataDir: string
-  /** Absent: a directory in use is refused at once. */
+  /** How long to wait for a locked data directory. By default, the command fails immediately. */
   timeoutMs?: number
 }
 
 export interface OfflineFlags {
   dataDir: string
-  /** In milliseconds; 0: as long as it takes. */
+  /** The lock timeout in milliseconds, where 0 means no limit. */
   timeout: number
 }
 
 export const declareDataDirFlag = <Flags>(command: ArgsDeclaration<Flags>) =>
   command.option('--data-dir <string>', 'directory of a stopped member', parseLocalPath, '')
 
-/** Throws a ParseError that names the flags without which etcdutl does nothing. */
+/** Throws etcdutl's error for the required flags whose values are empty. */
 export function checkRequiredFlags(flags: Readonly<Record<string, string>>): void {
   const missing = Object.keys(flags).filter((name) => flags[name] === '')
   if (missing.length === 0) return
@@ -37,7 +37,10 @@ export const offlineOptions = ({ dataDir, timeout }: OfflineFlags): Required<Off
   timeoutMs: timeout === 0 ? Number.POSITIVE_INFINITY : timeout,
 })
 
-/** Runs work on the directory with its progress for a person. A signal leaves it as it was. */
+/**
+ * Runs `action` on the data directory of a stopped member while showing its progress. A signal
+ * aborts it and leaves the directory unchanged.
+ */
 export async function withStoppedMember<T>(
   ctx: CommandContext,
   { dataDir, timeoutMs = 0 }: OfflineOptions,

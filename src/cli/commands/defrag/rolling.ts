@@ -1,10 +1,10 @@
-// defrag --cluster --rolling: every member, one after the other, so that the cluster goes on as if
-// nothing happened. Each has to be healthy and to have caught up before the next one begins.
+// `defrag --cluster --rolling` defragments one member at a time, so that the cluster stays
+// available. Each member must be healthy and caught up before the next one starts.
 //
-// The leader comes last. While a real etcd rewrites its database it applies nothing, and a leader
-// in that state holds up every write. So it hands over first, unless the others have shown that it
-// takes no time worth speaking of: writes that come in the middle of a handover are lost, and their
-// clients wait for seconds to hear of it.
+// The leader goes last. etcd applies nothing while it rewrites its database, so a leader in that
+// state blocks all writes. The leader therefore transfers leadership first, unless the other
+// members finished quickly: writes that arrive during a transfer are lost, and their clients wait
+// seconds for the error.
 
 import { isHealthy, isLeader, isVoter } from '../../../connection/diagnosis/cluster-health.js'
 import type { MemberView } from '../../../connection/diagnosis/cluster-view.js'
@@ -13,13 +13,13 @@ import { type CommandContext, CommandError } from '../../framework/command.js'
 import { errorMessage, surveyMembers, withEndpoint } from '../../framework/endpoints.js'
 import { humanSize } from '../../output/numbers.js'
 
-/** How long a member may take to catch up, and a new leader to be known to all. */
+/** How long to wait for a member to catch up, or for all members to recognize a new leader. */
 const waitTimeoutMs = 60_000
 
-/** A wait that no client takes for a failure. */
+/** The longest pause in writes that clients are assumed to tolerate. */
 const leaderPauseMsMax = 1000
 
-/** Between two looks at that. */
+/** The interval at which member status is polled while waiting. */
 const pollIntervalMs = 100
 
 export async function runRollingDefrag(ctx: CommandContext): Promise<void> {
@@ -59,7 +59,10 @@ function checkHealthy(views: readonly MemberView[]): void {
   throw new Error(`member ${memberName(unhealthy)} is not healthy: ${reason}`)
 }
 
-/** Who leads may change meanwhile, so the order is found anew each time. */
+/**
+ * Picks the next member, preferring followers. It is called for each step, because the leader may
+ * change.
+ */
 function pickNextMember(views: readonly MemberView[], pendingIds: ReadonlySet<string>): MemberView {
   const remaining = views.filter(({ member }) => pendingIds.has(member.ID))
   const next = remaining.find((view) => !isLeader(view)) ?? remaining[0]
@@ -67,7 +70,9 @@ function pickNextMember(views: readonly MemberView[], pendingIds: ReadonlySet<st
   throw new Error('the members have changed')
 }
 
-/** The voter that has applied most; undefined for a leader that nobody can follow. */
+/**
+ * Returns the other voting member with the highest applied index, or undefined if there is none.
+ */
 function pickSuccessor(leader: MemberView, views: readonly MemberView[]): MemberView | undefined {
   const others = views.filter((view) => view !== leader && isVoter(view))
   return others.toSorted((a, b) => appliedIndex(b) - appliedIndex(a))[0]
@@ -108,14 +113,18 @@ async function transferLeadership(
 
 async function defragment(ctx: CommandContext, { result }: MemberView): Promise<void> {
   const { isCommandTimeoutSet, commandTimeoutMs } = ctx.globals
-  // A call that is given up here goes on there, and the next member must not begin meanwhile.
+  // Use no deadline by default: the server keeps working after a timeout, and the next member must
+  // not start meanwhile.
   const callOptions = isCommandTimeoutSet ? { deadlineMs: commandTimeoutMs } : {}
   await withEndpoint(ctx, result?.endpoint ?? '', ({ maintenance }) =>
     maintenance.defragment(callOptions),
   )
 }
 
-/** Up to what the cluster had agreed upon at the first look. */
+/**
+ * Waits until all members are healthy and `member` has applied the highest Raft index seen at the
+ * first poll.
+ */
 function waitForCatchUp(ctx: CommandContext, member: MemberView): Promise<readonly MemberView[]> {
   let targetIndex: number | undefined
   return waitUntil(ctx, `${memberName(member)} has caught up`, (views) => {
@@ -139,7 +148,10 @@ function formatMemberResult(
   return `${memberName(before)} is done: ${sizes}; took ${took}\n`
 }
 
-/** Looks until it is so. @throws Error that names who is not healthy, or what did not come to be */
+/**
+ * Polls the members until `isMet` returns true.
+ * @throws Error on timeout, naming an unhealthy member or the unmet `condition`
+ */
 async function waitUntil(
   ctx: CommandContext,
   condition: string,

@@ -1,5 +1,5 @@
-// many-keys.ts: care for a deletion of many keys: what it would delete, printed for --dry-run and
-// asked about on a terminal, and how it is undone.
+// This module has the safeguards of `del` for ranges: listing the keys for --dry-run, confirming
+// large deletions on a terminal, and printing the undo command.
 
 import { type KeyRange, openEnd } from '../../../connection/key-range.js'
 import type { DeleteRangeResponse } from '../../../protocol/etcd/gen/rpc.js'
@@ -9,7 +9,7 @@ import { createUndoRecorder } from '../../framework/undo.js'
 import type { Column } from '../../output/column.js'
 import { displayText } from '../../output/display-text.js'
 
-/** More keys than this are asked about. */
+/** Deleting more keys than this requires confirmation. */
 const unconfirmedKeysMax = 100
 
 const listedKeysMax = 10
@@ -24,13 +24,16 @@ export function printKeys(ctx: CommandContext, range: KeyRange): Promise<void> {
   })
 }
 
-/** Few keys need no question. */
+/**
+ * Prompts before deleting many keys or the whole keyspace, and returns whether to proceed. Small
+ * deletions need no prompt.
+ */
 export async function confirmDeletion(ctx: CommandContext, range: KeyRange): Promise<boolean> {
   if (range.range_end.length === 0) return true
   const isEverything = range.key.equals(openEnd) && range.range_end.equals(openEnd)
   const { kv } = await ctx.connect()
   const request = { ...range, keys_only: true, limit: String(listedKeysMax) }
-  // Who may delete keys need not be allowed to read them.
+  // Ignore failures, because a user may be allowed to delete keys but not to read them.
   const response = await kv.range(request, ctx.commandBudget()()).catch(() => undefined)
   const count = Number(response?.count ?? 0)
   if (!isEverything && count <= unconfirmedKeysMax) return true
@@ -42,7 +45,10 @@ export async function confirmDeletion(ctx: CommandContext, range: KeyRange): Pro
   return ctx.confirm(`Delete ${keysLabel}${countSuffix} of ${(await ctx.endpoints()).join(', ')}?`)
 }
 
-/** What the keys held is read from the revision before, which the cluster still has for a while. */
+/**
+ * Saves the deleted values and prints the undo command. The values are read from the previous
+ * revision, which is available until the next compaction.
+ */
 export async function printUndoCommand(
   ctx: CommandContext,
   range: KeyRange,

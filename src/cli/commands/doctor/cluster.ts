@@ -1,6 +1,6 @@
-// cluster.ts: the steps of a call that take the whole cluster: who may ask, whether the members can
-// decide, and how long they take for it. Each is asked once, through the connection that every
-// command would have.
+// This module has the `doctor` checks that concern the whole cluster: quorum, leader, login,
+// permissions, alarms, history, and read and write latency. Each runs once, over the same
+// connection that any other command would use.
 
 import type { Connection } from '../../../connection/connect.js'
 import {
@@ -25,6 +25,7 @@ import type { CommandContext } from '../../framework/command.js'
 import type { EndpointReport } from './endpoint.js'
 import { type Finding, okFinding, problemFinding } from './finding.js'
 
+/** Runs the cluster-wide checks. `reports` are those of the endpoints that were reached. */
 export async function checkCluster(
   ctx: CommandContext,
   reports: readonly EndpointReport[],
@@ -49,7 +50,7 @@ export async function checkCluster(
   const user = ctx.globals.user.replace(/:.*/s, '')
   const facts = { where: reports.map(({ endpoint }) => endpoint).join(', '), user }
   findings.push(...symptoms.map((symptom) => problemFinding(withDefaultFacts(symptom, facts))))
-  // Nobody decides: there is nothing more to be had.
+  // Without a quorum or a leader, the remaining checks cannot succeed.
   if (findings.some(({ result }) => result === 'failure')) return findings
   try {
     const connection = await ctx.connect()
@@ -63,7 +64,8 @@ export async function checkCluster(
         probeDeps.timeoutMs,
       ),
     ])
-    // By themselves, and on a connection that stands: their time is what counts.
+    // Run the timed requests alone and on the established connection, so that their latency is
+    // accurate.
     const latencyFindings = [
       ...(await checkLatency(deps, 'read')),
       ...(await checkLatency(deps, 'write')),
@@ -82,7 +84,10 @@ export async function checkCluster(
   }
 }
 
-/** A full disk was seen already, with the name of its member; now a call has failed for it. */
+/**
+ * Appends `reasons` to the findings. If both report a full disk, the earlier finding, which names
+ * the member, is raised to a failure instead.
+ */
 function withReasons(findings: readonly Finding[], reasons: readonly Finding[]): Finding[] {
   const isDiskFull = ({ problem }: Finding): boolean => problem === 'diskFull'
   if (!findings.some(isDiskFull) || !reasons.some(isDiskFull)) return [...findings, ...reasons]
@@ -96,7 +101,10 @@ const withDefaultFacts = (symptom: Observation, facts: Observation['facts']): Ob
   facts: { ...facts, ...symptom.facts },
 })
 
-/** Members name a leader for a while after they have lost it. What took too long may say that. */
+/**
+ * Probes the members again after a timeout. They keep reporting a leader for a while after losing
+ * it, so the timeout may have been caused by that loss.
+ */
 async function recheckAfterTimeout(
   findings: readonly Finding[],
   reports: readonly EndpointReport[],
@@ -123,7 +131,10 @@ interface ClusterCheckDeps {
   readonly members: readonly MemberView[]
 }
 
-/** A failure that the table does not know is mostly one of time: the connection stands. */
+/**
+ * Converts an error to findings. The connection works, so an unrecognized error without a server
+ * message is treated as a timeout.
+ */
 function findingsForError(error: unknown, facts: Observation['facts']): Finding[] {
   const symptoms = diagnoseError(error, facts)
   if (symptoms.length > 0) return symptoms.map((symptom) => problemFinding(symptom))
@@ -132,7 +143,10 @@ function findingsForError(error: unknown, facts: Observation['facts']): Finding[
   return [problemFinding({ symptom: 'other', facts: { ...facts, detail } })]
 }
 
-/** Kine says so of what Kubernetes does not need. */
+/**
+ * Returns whether the server does not implement a request. Kine responds this way to requests that
+ * Kubernetes does not use.
+ */
 const isUnsupported = (error: unknown): boolean =>
   /not supported|unsupported|not implemented/.test(serverMessageOf(error) ?? '')
 
@@ -161,7 +175,10 @@ async function checkLogin({ connection, facts }: ClusterCheckDeps): Promise<Find
   }
 }
 
-/** Etcd 3.4 has no call for it, but says so to whoever wants to log in. */
+/**
+ * Returns whether authentication is enabled, or undefined if that is unknown. etcd 3.4 has no
+ * AuthStatus RPC, but its response to a login attempt reveals it.
+ */
 async function isAuthEnabled(auth: Connection['auth'], callOptions: { deadlineMs: number }) {
   try {
     return (await auth.authStatus(callOptions)).enabled
@@ -174,16 +191,17 @@ async function isAuthEnabled(auth: Connection['auth'], callOptions: { deadlineMs
   }
 }
 
-/** Nobody has a key of this name; no step writes it. */
+/** A key that is not expected to exist. No check writes it. */
 const key = Buffer.from('\0tsctl doctor')
 
-/** Etcd itself calls a request slow from there on. */
+/** etcd itself logs a request as slow above this duration. */
 const slowMs = 100
 
 /**
- * The write is a transaction whose condition never holds: no version is below zero. It deletes
- * instead of putting, so that the quota has nothing against it, even in a database that is full,
- * and raises no alarm. As it could write, it takes the way through the log.
+ * The requests whose latency is measured. The write is a transaction whose condition is always
+ * false (a version below zero). It contains a delete rather than a put, so it passes the quota
+ * check and raises no alarm even if the database is full. Because it could write, it goes through
+ * the Raft log.
  */
 const probeRequests = {
   read: ({ kv }: Connection, callOptions: { deadlineMs: number }) => kv.range({ key }, callOptions),
@@ -197,11 +215,11 @@ const probeRequests = {
     ),
 }
 
-/** Numbers of the API: Compare.CompareTarget and Compare.CompareResult. */
+/** Values of the protobuf enums Compare.CompareTarget and Compare.CompareResult. */
 const compareVersion = 0
 const compareLess = 2
 
-/** No person waits for longer to hear that it takes long. */
+/** The timeout of each request. Waiting longer would only confirm that the cluster is slow. */
 const requestTimeoutMs = 5000
 
 async function checkLatency(
@@ -215,7 +233,8 @@ async function checkLatency(
     if (error instanceof GuardError)
       return [okFinding(operation, 'not tried: the context forbids it')]
     const symptoms = diagnoseError(error, facts)
-    // To refuse it, the members have agreed on who may do it: it went all the way.
+    // A "permission denied" error is still timed, because the request went through consensus before
+    // it was rejected.
     if (isUnsupported(error))
       return [okFinding(operation, `this server does not take it: ${serverMessageOf(error)}`)]
     if (!symptoms.some(({ symptom }) => symptom === 'permissionDenied'))
@@ -241,10 +260,15 @@ async function checkAlarms({ connection, facts, members }: ClusterCheckDeps): Pr
   return findings.length > 0 ? findings : [okFinding('alarms', 'none')]
 }
 
-/** Counts of revisions that are asked for. */
+/**
+ * The distances from the current revision at which reads test whether history is still retained.
+ */
 const historyDepths = [10_000, 100_000, 1_000_000, 10_000_000]
 
-/** Kubernetes makes as many in a day or two, and compacts every five minutes. */
+/**
+ * This many retained revisions cause a warning. Kubernetes writes as many in a day or two, and
+ * normally compacts every five minutes.
+ */
 const longHistoryRevisions = 1_000_000
 
 async function checkHistory(

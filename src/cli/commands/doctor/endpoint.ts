@@ -1,6 +1,6 @@
-// endpoint.ts: the steps of a call that belong to one endpoint, from its name to its version. What
-// fails is what fails for every command, for it connects as they do; what lies below is looked at
-// beside it.
+// This module has the `doctor` checks for a single endpoint, from name resolution to the server
+// version. It connects as any other command does, so it sees the same failures. The lower layers
+// (DNS, TCP, TLS) are probed separately for details.
 import { isIP } from 'node:net'
 import {
   type EndpointView,
@@ -24,12 +24,13 @@ export interface EndpointReport {
   readonly view: EndpointView
   readonly port: PortInfo | undefined
   readonly findings: readonly Finding[]
-  /** A member of etcd answers there, or a proxy, be it with a refusal. */
+  /** Whether an etcd member or a proxy responded, even if only with an error. */
   readonly isReached: boolean
-  /** What the member has against the caller. */
+  /** The errors with which the member rejected the client, such as a failed login. */
   readonly rejections: readonly Observation[]
 }
 
+/** Checks one endpoint, and reports each step up to the first that fails. */
 export async function checkEndpoint(
   ctx: CommandContext,
   endpoint: string,
@@ -46,7 +47,7 @@ export async function checkEndpoint(
   )
   const connectFailure = symptoms.find((symptom) => stepIndex(symptom) <= lastStepIndex)
   const rejections = symptoms.filter((symptom) => symptom !== connectFailure)
-  // Without an address there is no port to look at.
+  // Without an address, there is no port to probe.
   const hasAddress =
     connectFailure === undefined || stepIndex(connectFailure) > diagnosisSteps.indexOf('address')
   const portProbe = hasAddress ? await probeEndpointPort(ctx, endpoint, probeDeps) : undefined
@@ -83,7 +84,7 @@ async function probeEndpointPort(
   { clock, timeoutMs }: StatusQueryDeps,
 ): Promise<PortProbe | undefined> {
   const deps = { clock, lookup, timeoutMs }
-  // Files that cannot be read are a finding already.
+  // Unreadable TLS files have already been reported as a finding.
   return inspectEndpoint(endpoint, tlsSettings(globals), deps).catch(() => undefined)
 }
 
@@ -121,7 +122,9 @@ function describeCertificateChain({ chain }: PortInfo): string {
 const oneLine = (name: string | undefined): string => (name ?? '').replace(/\n/g, ', ')
 const formatDate = (date: string): string => new Date(date).toISOString().slice(0, 10)
 
-/** Time enough to renew a certificate in working hours. */
+/**
+ * Warn 30 days before a certificate expires, which leaves time to renew it during working hours.
+ */
 const expiryWarningMs = 30 * 24 * 60 * 60 * 1000
 
 function checkCertificateExpiry(endpoint: string, { chain, clock }: PortInfo): Finding[] {
@@ -138,7 +141,7 @@ function checkCertificateExpiry(endpoint: string, { chain, clock }: PortInfo): F
   ]
 }
 
-/** The oldest minor version of etcd 3 that still gets fixes. */
+/** The oldest minor version of etcd 3 that still receives fixes. */
 const oldestMinor = 5
 
 function checkVersion(endpoint: string, text: string): Finding {

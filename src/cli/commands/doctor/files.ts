@@ -1,6 +1,7 @@
-// files.ts: doctor --from: are the files of a member or a snapshot sound, which etcd opens them,
-// and what would an upgrade trip over? Each trap is a bug of a release of etcd that left its mark
-// in the files; what follows from it was seen by starting the next versions on such directories.
+// This module implements `doctor --from` for files. It checks whether a data directory, snapshot or
+// backup is intact, which etcd versions can open it, and whether an upgrade would fail. Each
+// upgrade problem is a trace that a bug in an etcd release left in the files; its effect was
+// confirmed by starting later versions on such directories.
 import { fileKindOf } from '../../../data/backup/file-names.js'
 import { verifyBackup } from '../../../data/backup/verify.js'
 import { isBackup } from '../../../data/keyspace/backup-source.js'
@@ -17,6 +18,7 @@ import { openBackupStore } from '../backup/folder.js'
 import { type FileFinding, okFileFinding } from './finding.js'
 import { checkStoredTypes } from './stored-types.js'
 
+/** Checks the data directory, snapshot file or backup at `path`. */
 export async function checkFiles(ctx: CommandContext, path: string): Promise<FileFinding[]> {
   const { files } = ctx
   if (await isBackup(path, files)) return checkBackup(ctx, path)
@@ -33,7 +35,7 @@ export async function checkFiles(ctx: CommandContext, path: string): Promise<Fil
   return [...findings, ...(await withSource(ctx, from, (source) => checkStoredTypes(ctx, source)))]
 }
 
-/** A folder of `backup follow`: the proof of all of it, and what its newest snapshot says. */
+/** Verifies a whole `backup follow` directory, and then checks its newest snapshot. */
 async function checkBackup(ctx: CommandContext, path: string): Promise<FileFinding[]> {
   const { files } = ctx
   const store = await openBackupStore(ctx, path)
@@ -118,7 +120,7 @@ function* checkIntegrity(
 
 const minorVersion = (version: string | undefined): number => Number(version?.split('.')[1] ?? 0)
 
-/** The newest that this build was tried with. */
+/** The newest minor version of etcd that this build was tested with. */
 const newestMinor = 8
 
 function* checkVersions({ storageVersion, clusterVersion }: DatabaseInfo): Iterable<FileFinding> {
@@ -137,7 +139,10 @@ function* checkVersions({ storageVersion, clusterVersion }: DatabaseInfo): Itera
 const membershipRemedy =
   'start etcd 3.5.26 or a later 3.5 on every member first, which corrects this; then upgrade'
 
-/** The members of the database, which count from 3.6 on, beside those of the log. */
+/**
+ * Checks for known upgrade problems. It compares the members in the database, which etcd uses from
+ * 3.6 on, with those in the log, and looks for v2 requests.
+ */
 function* checkUpgradeProblems(database: DatabaseInfo, log: WalInfo): Iterable<FileFinding> {
   const { members } = database
   const logMembers = log.members
@@ -186,7 +191,7 @@ function* checkUpgradeProblems(database: DatabaseInfo, log: WalInfo): Iterable<F
   } else yield okFileFinding('upgrade', 'later versions of etcd know all requests in the log')
 }
 
-/** Only the database is there, so nothing can be compared. */
+/** Reports on the members of a snapshot, which has no log to compare them with. */
 function* checkSnapshotMembers({ storageVersion, members }: DatabaseInfo): Iterable<FileFinding> {
   const learners = members.filter(({ isLearner }) => isLearner)
   yield okFileFinding('members', `${members.map(formatMember).join(', ')}; a restore replaces them`)

@@ -1,5 +1,5 @@
-// finding.ts: what `doctor` saw at one step of a call: that all is well, or what is wrong and what
-// helps.
+// This module defines a finding: the result of one `doctor` check, with a remedy if there is a
+// problem.
 
 import {
   type DiagnosisStep,
@@ -11,11 +11,12 @@ import { quoteForLocalShell } from '../../framework/suggested-command.js'
 
 export interface Finding {
   readonly step: DiagnosisStep
-  /** An endpoint; empty for the cluster as a whole. */
+  /** The endpoint that was checked, or '' for the cluster as a whole. */
   readonly endpoint: string
   readonly result: 'ok' | 'warning' | 'failure'
-  /** A name that scripts can count on. */
+  /** A stable identifier of the problem, for scripts. */
   readonly problem?: Symptom
+  /** A description of what the check observed. */
   readonly seen: string
   readonly remedy?: string
 }
@@ -27,6 +28,7 @@ export const okFinding = (step: DiagnosisStep, description: string, endpoint = '
   seen: description,
 })
 
+/** Converts a symptom to a warning or a failure, with its cause and remedy. */
 export function problemFinding(symptom: Observation, endpoint = ''): Finding {
   const {
     step,
@@ -39,11 +41,11 @@ export function problemFinding(symptom: Observation, endpoint = ''): Finding {
   return { step, endpoint, result, problem, seen: description, remedy }
 }
 
-/** What `doctor --from` saw in the files of a member, or in a snapshot. */
+/** The result of one `doctor --from` check on a data directory, snapshot or backup. */
 export interface FileFinding {
   readonly step: 'database' | 'log' | 'members' | 'version' | 'upgrade' | 'kubernetes'
   readonly result: 'ok' | 'warning' | 'failure'
-  /** A name that scripts can count on. */
+  /** A stable identifier of the problem, for scripts. */
   readonly problem?: string
   readonly seen: string
   readonly remedy?: string

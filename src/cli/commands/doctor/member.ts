@@ -1,16 +1,20 @@
-// member.ts: the steps that look at the database and the clock of one endpoint.
+// This module has the `doctor` checks for one member's quota, fragmentation, clock and upgrade
+// path.
 import { humanSize } from '../../output/numbers.js'
 import type { EndpointReport } from './endpoint.js'
 import { type Finding, okFinding, problemFinding } from './finding.js'
 
-/** A person has to have time to act before writes are refused. */
+/** Warn at this quota usage, so that an operator can act before writes are rejected. */
 const quotaWarningPercent = 80
 
-/** Below this size free space is nobody's worry. */
+/** Fragmentation is not reported for databases smaller than this. */
 const fragmentedBytesMin = 100_000_000
 const fragmentedPercent = 50
 
-/** Leases and certificates do not mind less; the header Date counts whole seconds. */
+/**
+ * Smaller clock differences do not affect leases or certificates, and the HTTP Date header has only
+ * one-second resolution.
+ */
 const clockSkewMsMax = 5000
 
 export function checkMember({ endpoint, view, port }: EndpointReport): readonly Finding[] {
@@ -72,12 +76,15 @@ function checkClock(
   return problemFinding({ symptom: 'clockDiffers', facts: { where: endpoint, seconds } }, endpoint)
 }
 
-/** From this release on 3.5 corrects the members in its database, which 3.6 goes by. */
+/**
+ * From this patch release on, etcd 3.5 repairs the member list in its database, which 3.6 relies
+ * on.
+ */
 const membershipFixPatch = 26
 
 /**
- * What the version of a member that runs says about its next upgrade. Whether its files have a trap
- * in them only `doctor --from` can tell: no call gives the members as the database has them.
+ * Returns upgrade advice based on a running member's version. Only `doctor --from` can detect
+ * whether its files are affected, because no RPC returns the member list stored in the database.
  */
 export function upgradeAdvice(endpoint: string, version: string): readonly Finding[] {
   const [, minor, patch] = /^3\.(\d+)\.(\d+)/.exec(version) ?? []

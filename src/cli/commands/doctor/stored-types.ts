@@ -1,13 +1,16 @@
-// stored-types.ts: objects of Kubernetes that are stored in a version of the API which a coming
-// Kubernetes does not know any more. It cannot read them then, nor list others of their kind. They
-// are stored anew, in the version of today, when somebody writes them.
+// This module finds Kubernetes objects that are stored in an API version that a later Kubernetes
+// removes. After that upgrade, Kubernetes can neither read them nor list other objects of their
+// kind. Writing an object again stores it in the current version.
 
 import { prefixRange } from '../../../connection/key-range.js'
 import type { Source } from '../../../data/keyspace/source.js'
 import type { CommandContext } from '../../framework/command.js'
 import { type FileFinding, okFileFinding } from './finding.js'
 
-/** By the first Kubernetes that no longer knows them, as its guide to deprecated APIs has them. */
+/**
+ * The removed types, by the first Kubernetes version that lacks them, according to its deprecated
+ * API migration guide.
+ */
 const removedTypes: Readonly<Record<string, readonly string[]>> = {
   '1.16': [
     'extensions/v1beta1 DaemonSet',
@@ -73,7 +76,10 @@ const removalVersions = new Map(
   ),
 )
 
-/** Nothing where no objects of Kubernetes are. */
+/**
+ * Checks the API versions of the objects under /registry/. Returns no findings if there are no
+ * Kubernetes objects.
+ */
 export async function checkStoredTypes(
   ctx: CommandContext,
   source: Source,
@@ -118,7 +124,10 @@ export async function checkStoredTypes(
 
 const registryPrefix = Buffer.from('/registry/')
 
-/** `policy/v1beta1 PodDisruptionBudget` as kubectl names the kind: poddisruptionbudget.policy */
+/**
+ * Returns the kubectl command that rewrites all objects of a type. kubectl calls `policy/v1beta1
+ * PodDisruptionBudget` poddisruptionbudget.policy.
+ */
 function rewriteCommand(type: string): string {
   const [apiVersion = '', kind = ''] = type.split(' ')
   const group = apiVersion.replace(/\/.*/, '')

@@ -1,15 +1,15 @@
-// draft.ts: the file that a value is edited in. Only its owner can read it. It has a folder of its
-// own, so that what an editor leaves beside it goes away with it.
+// This module manages the temporary file in which a value is edited. Only its owner can read it.
+// The file has its own directory, so that an editor's swap and backup files are removed with it.
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { type CommandContext, CommandError } from '../../framework/command.js'
 
 export interface Draft {
   readonly file: string
-  /** What is in the file, without the last line end where the value had none. */
+  /** Reads the file, and strips the trailing newline if the original value had none. */
   read(): Promise<Buffer>
   write(value: Buffer): Promise<void>
-  /** Whether it holds anything but the value that it began with. */
+  /** Returns whether the content differs from the original value. */
   isChanged(): Promise<boolean>
   remove(): Promise<void>
 }
@@ -17,7 +17,7 @@ export interface Draft {
 interface DraftOptions {
   key: Buffer
   value: Buffer
-  /** `.json`, for the colours of the editor. */
+  /** The file extension, such as `.json`, for the editor's syntax highlighting. */
   extension: string | undefined
 }
 
@@ -52,13 +52,13 @@ export async function createDraft(
 
 const endsWithNewline = (text: Buffer): boolean => text.at(-1) === 0x0a
 
-/** Most editors end the last line, whether it was ended before or not. */
+/** Removes one trailing newline, which most editors add on saving. */
 function stripTrailingNewline(text: Buffer): Buffer {
   if (!endsWithNewline(text)) return text
   return text.subarray(0, text.at(-2) === 0x0d ? -2 : -1)
 }
 
-/** Of the last name of the key, as far as it can be one of a file. */
+/** Derives a safe file name from the last path segment of the key. */
 function fileName(key: Buffer, extension: string): string {
   const name = key.toString().split('/').at(-1) ?? ''
   const safeName = name.replace(/[^\w.-]/g, '_').replace(/^[.-]+/, '')

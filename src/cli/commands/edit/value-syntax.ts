@@ -1,15 +1,18 @@
-// notation.ts: whether a value is JSON or YAML, so that an edit cannot break it unnoticed, and how
-// JSON of one line is laid out for it.
+// This module detects whether a value is JSON or YAML, so that `edit` can reject an edit that
+// breaks its syntax. It also pretty-prints single-line JSON for editing.
 
 export interface ValueSyntax {
   readonly name: 'JSON' | 'YAML'
-  /** Of a file, for the colours of an editor. */
+  /** The file extension, for the editor's syntax highlighting. */
   readonly extension: string
-  /** Why a text is not written in it; undefined: it is. */
+  /** Returns the syntax error in `text`, or undefined if it is valid. */
   findError(text: Buffer): string | undefined
 }
 
-/** Undefined: neither, or both, as a lone word or number, which to most people is a text. */
+/**
+ * Detects the syntax of a value. Returns undefined if it is neither JSON nor YAML, or is only a
+ * scalar, which is treated as plain text.
+ */
 export async function detectSyntax(value: Buffer): Promise<ValueSyntax | undefined> {
   const text = value.toString()
   if (/^\s*[[{]/.test(text) && findJsonError(text) === undefined) {
@@ -22,7 +25,8 @@ export async function detectSyntax(value: Buffer): Promise<ValueSyntax | undefin
   const { isCollection, parseAllDocuments } = await import('yaml')
   const parseDocuments = (source: string) => {
     const parsed = parseAllDocuments(source)
-    // Without any document it is an object of its own, with the same fields.
+    // For empty input, the library returns a special object with the same fields instead of an
+    // array.
     return Array.isArray(parsed) ? parsed : [parsed]
   }
   const findYamlError = (source: string): string | undefined => {
@@ -44,16 +48,22 @@ function findJsonError(text: string): string | undefined {
 }
 
 /**
- * JSON that is stored on one line, on many lines for an editor and back. Only the space between its
- * parts changes, so numbers and texts keep every character.
+ * Converts single-line JSON to multiple lines for editing, and back. Only white space between
+ * tokens changes, so numbers and strings are preserved exactly.
  */
 interface JsonLayout {
   readonly prettyText: string
-  /** An edit as it is stored: on one line, or exactly as it was where only space has changed. */
+  /**
+   * Converts the edited text back to one line. If only white space has changed, returns the
+   * original text.
+   */
   toStoredText(edited: string): string
 }
 
-/** `text` is valid JSON. Undefined: it has lines already, and they are its author's business. */
+/**
+ * Returns the layout for the valid JSON `text`, or undefined if it already has several lines, whose
+ * formatting is left alone.
+ */
 export function jsonLayout(text: string): JsonLayout | undefined {
   const line = text.trimEnd()
   if (line.includes('\n')) return undefined
@@ -81,7 +91,9 @@ interface Spacing {
   readonly ':'?: string
 }
 
-/** As JavaScript, Go and jq write it; as Python does; and between the two. */
+/**
+ * The known spacing styles: that of JavaScript, Go and jq; that of Python; and a mix of the two.
+ */
 const spacings: readonly [Spacing, ...Spacing[]] = [{}, { ',': ', ', ':': ': ' }, { ':': ': ' }]
 
 const formatCompact = (tokens: readonly string[], spacing: Spacing): string =>

@@ -1,6 +1,6 @@
-// local-health.ts: endpoint health --local: whether a member is alive, for a probe beside it. It
-// asks over HTTP, which takes no user, and for nothing that other members would have to agree to:
-// whoever restarts a member because the majority is gone makes it worse.
+// `endpoint health --local` checks whether a member is alive, for use as a liveness probe. It uses
+// HTTP, which needs no credentials, and does not depend on consensus, because restarting a member
+// when quorum is lost would make the outage worse.
 
 import { httpGet } from '../../../connection/diagnosis/http-get.js'
 import { formatGoDuration } from '../../../protocol/etcd/duration.js'
@@ -9,7 +9,7 @@ import { tlsSettings } from '../../framework/connect-options.js'
 import { elapsedNs, errorMessage } from '../../framework/endpoints.js'
 import type { EndpointHealth } from '../../output/result.js'
 
-/** Older servers lack the first. */
+/** The paths to try in order. Older servers do not have /livez. */
 const livenessPaths = ['/livez', '/health?serializable=true']
 
 export async function runLocalHealth(ctx: CommandContext): Promise<void> {

@@ -1,8 +1,9 @@
-// folder.ts: an export with a file for each key, for people who compare and edit such files. What
-// the names are and what else belongs to it is in keyspace/file-names.ts.
+// This module implements `export --to-dir`, which writes one file per key so that values can be
+// compared and edited with ordinary tools.
 //
-// Everything is written into a folder of its own inside the target, and takes the place of an
-// earlier export when it is whole. The list comes last: a folder without it was interrupted.
+// The files are written to a staging directory inside the target, and replace any earlier export
+// once they are complete. The list file, which holds the header and key metadata, is moved last, so
+// a directory without it is an interrupted export.
 import path from 'node:path'
 import type {
   StoredExportEnd,
@@ -77,13 +78,16 @@ export async function exportToFolder(
 
 const toJsonLine = (value: Value): string => `${formatJson(value)}\n`
 
-/** Undefined: the key that is named like the level. */
+/** Returns the part of the key after the prefix, or undefined if the key is the prefix itself. */
 function relativeKey({ key }: StoredExportRow, directory: KeyDirectory): Buffer | undefined {
   const start = childPrefix(directory)
   return key.length < start.length ? undefined : Buffer.from(key).subarray(start.length)
 }
 
-/** What is in the folder goes, so it must be an earlier export. */
+/**
+ * Throws unless the target is missing, empty or an earlier export, because its contents will be
+ * deleted.
+ */
 async function requireReplaceableFolder({ files }: CommandContext, folder: string): Promise<void> {
   const stat = await files.stat(folder)
   const names = stat?.isDirectory
@@ -104,7 +108,7 @@ async function promoteStagedExport(
   files: Files,
   { stagingDir, folder }: { stagingDir: string; folder: string },
 ) {
-  // From here on until the list is back nobody takes the folder for whole.
+  // Until the list file is back, readers treat the directory as incomplete.
   await files.remove(path.join(folder, metadataFileName))
   for (const name of await files.list(folder)) {
     if (name !== stagingName && !isIgnoredName(name)) await files.remove(path.join(folder, name))
@@ -121,11 +125,14 @@ async function writeFile(files: Files, file: string, content: Uint8Array): Promi
   if (content.length > 0) await handle.write([content], 0)
 }
 
-/** Where files and folders are, so that names which some systems take for one stay apart. */
+/**
+ * Creates the files and directories of an export, keeping names that differ only in case distinct
+ * for case-insensitive file systems.
+ */
 class FileTreeWriter {
   readonly #files: Files
   readonly #root: string
-  /** By path in small letters. */
+  /** The entries created so far, by lowercase path. */
   readonly #entries = new Map<string, { name: string; isFolder: boolean }>()
 
   constructor(files: Files, root: string) {
@@ -156,7 +163,9 @@ class FileTreeWriter {
     return folder
   }
 
-  /** The name itself unless another one differs from it in case alone. */
+  /**
+   * Returns `preferredName`, or a variant of it if an existing entry differs from it only in case.
+   */
   #availableName(folder: string, preferredName: string): string {
     let name = preferredName
     for (;;) {

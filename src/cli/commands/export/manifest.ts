@@ -1,9 +1,9 @@
-// manifest.ts: `export --manifest`: objects of Kubernetes for `kubectl apply`, from any source:
-// one, those of a kind, or a namespace with all that is in it, in an order that can be applied.
+// This module implements `export --manifest`, which writes Kubernetes objects for `kubectl apply`:
+// a single object, all objects of a kind, or a namespace with its contents.
 //
-// All are looked at first: what a controller in the export makes anew is left out, and the kinds
-// that others need come first. Then they are read again in that order, so that memory holds no more
-// than their keys.
+// A first pass omits objects that a controller in the export would recreate, and sorts the rest so
+// that dependencies come first. A second pass reads the values again in that order, so only keys
+// and metadata are held in memory.
 import path from 'node:path'
 import { directoryRanges, type KeyDirectory } from '../../../data/keyspace/key-directory.js'
 import type { Source } from '../../../data/keyspace/source.js'
@@ -14,9 +14,9 @@ import { parseStoredObject, type StoredObject } from '../../output/manifest.js'
 
 export interface ManifestExportOptions {
   readonly namespace: string | undefined
-  /** The API server's own, for encrypted values. */
+  /** The path of the API server's encryption configuration, for encrypted values. */
   encryptionConfig: string | undefined
-  /** Absent: one stream. */
+  /** The directory for one file per object, or undefined to write one stream to standard output. */
   folder: string | undefined
 }
 
@@ -24,7 +24,7 @@ interface KeyedObject extends Omit<StoredObject, 'manifest'> {
   key: Buffer
 }
 
-/** Values that are read together. */
+/** The number of values that are read at a time. */
 const batchSize = 64
 
 export async function exportManifests(
@@ -79,7 +79,10 @@ export async function exportManifests(
   throw new CommandError(problem, { exitCode: 1 })
 }
 
-/** Keys of a namespace have its name between slashes: the others' values are not read. */
+/**
+ * Yields the keys and values under the prefix. With a namespace, it reads only the values of keys
+ * that have the namespace as a path segment.
+ */
 async function* readValues(
   source: Source,
   directory: KeyDirectory,
@@ -105,7 +108,10 @@ async function* readValues(
   }
 }
 
-/** In the order in which they can be applied. */
+/**
+ * Omits objects that Kubernetes recreates, and sorts the rest into the order in which they can be
+ * applied.
+ */
 function selectObjects(
   ctx: CommandContext,
   candidates: readonly KeyedObject[],
@@ -113,7 +119,7 @@ function selectObjects(
   const uids = new Set(candidates.map(({ uid }) => uid))
   const shouldExport = ({ controllerUid, isGenerated }: KeyedObject): boolean =>
     !isGenerated && (controllerUid === undefined || !uids.has(controllerUid))
-  // Whoever asks for one object gets it.
+  // A single requested object is always exported.
   const selectedObjects = candidates.length === 1 ? candidates : candidates.filter(shouldExport)
   const omittedCount = candidates.length - selectedObjects.length
   if (omittedCount > 0) {
@@ -139,7 +145,10 @@ const streamWriter = (ctx: CommandContext): ManifestWriter => {
   }
 }
 
-/** `kubectl apply -f DIR` takes files by their names, so these begin with the place. */
+/**
+ * Returns a writer that creates one file per object. File names start with the apply order, because
+ * `kubectl apply -f DIR` processes files by name.
+ */
 async function folderWriter({ files }: CommandContext, folder: string): Promise<ManifestWriter> {
   const stat = await files.stat(folder)
   if (stat !== undefined && !(stat.isDirectory && (await files.list(folder)).length === 0)) {

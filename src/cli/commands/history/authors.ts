@@ -1,5 +1,6 @@
-// authors.ts: history --who: the user who made each change, from the log of a stopped member; and
-// for objects of Kubernetes, which have one user, the program that says it changed them last.
+// This module implements `history --who`. The user who made each change comes from the log of a
+// stopped member. Kubernetes writes all objects as one user, so for those it adds the field manager
+// that last modified the object.
 
 import type { SourceSpec } from '../../../data/keyspace/source-spec.js'
 import { readAuthors } from '../../../data/snapshot/authors.js'
@@ -9,7 +10,7 @@ import { type DecodeOptions, loadDecoding } from '../../framework/decode-flags.j
 import type { Column } from '../../output/column.js'
 import type { EventRow } from '../../output/key-value-columns.js'
 
-/** Undefined: nobody knows. */
+/** Returns the author of a change, or undefined if it is unknown. */
 export type AuthorLookup = (row: EventRow) => string | undefined
 
 export const authorColumn = (authorOf: AuthorLookup): Column<EventRow> => ({
@@ -18,7 +19,10 @@ export const authorColumn = (authorOf: AuthorLookup): Column<EventRow> => ({
   value: authorOf,
 })
 
-/** Says on standard error how far back it knows, because what is not told is not nobody's. */
+/**
+ * Loads the authors of changes. It reports on standard error how far back the log goes, so that a
+ * missing author is not mistaken for an anonymous change.
+ */
 export async function loadAuthorLookup(
   ctx: CommandContext,
   options: DecodeOptions & { from: SourceSpec | undefined },
@@ -58,7 +62,7 @@ async function loadUserLookup(
       .join(' or ')
 }
 
-/** The newest of the entries that say which program set which fields. */
+/** Returns the manager and time of the newest entry in a Kubernetes object's `managedFields`. */
 function latestFieldManager(object: unknown): string | undefined {
   const entries = getField(getField(object, 'metadata'), 'managedFields')
   if (!Array.isArray(entries)) return undefined

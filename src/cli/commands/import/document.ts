@@ -1,19 +1,24 @@
-// written.ts: an object of JSON or YAML as it is written. A key holds text: `1.10`, `0644` and an
-// id of twenty digits are stored as they stand in the file, so nothing becomes a number on the way.
+// This module defines the tree that `tsctl import` parses JSON and YAML into, and flattens that
+// tree into keys. Scalars are never converted to numbers, so `1.10`, `0644` and a 20-digit ID are
+// stored exactly as they appear in the file.
 
+/** A node of a parsed JSON or YAML document. */
 export type DocumentNode = ScalarNode | ListNode | MappingNode
 
 interface SourcePosition {
-  /** Counted from one. */
+  /** The 1-based line number. */
   readonly line: number
 }
 
 export interface ScalarNode extends SourcePosition {
   readonly kind: 'text'
   readonly text: string
-  /** As it stands in a list, which is stored as JSON; absent: in quotes. */
+  /**
+   * The unquoted JSON literal to use when the scalar is inside a list, which is stored as JSON. If
+   * absent, `text` is stored as a JSON string.
+   */
   readonly literal?: string | undefined
-  /** What the text stands for, where that is no text. */
+  /** The decoded bytes, if the scalar holds binary data. */
   readonly bytes?: Buffer | undefined
 }
 
@@ -27,7 +32,7 @@ export interface MappingNode extends SourcePosition {
   readonly values: ReadonlyMap<string, DocumentNode>
 }
 
-/** What is wrong, and where; who knows the name of the file says it. */
+/** A parse error and its line number. The caller adds the file name when it reports the error. */
 export class WrittenProblem extends Error {
   readonly line: number
 
@@ -38,10 +43,13 @@ export class WrittenProblem extends Error {
   }
 }
 
-/** It may be right in another language. */
+/** A JSON syntax error. The text may still be valid in another format, such as YAML. */
 export class SyntaxProblem extends WrittenProblem {}
 
-/** An escape may stand for half of a character, which has no bytes. @throws WrittenProblem */
+/**
+ * Rejects text with an unpaired surrogate, which an escape can produce but UTF-8 cannot encode.
+ * @throws WrittenProblem
+ */
 export function checkWellFormed(text: string, line: number): void {
   if (!/\p{Surrogate}/u.test(text)) return
   throw new WrittenProblem(line, `${JSON.stringify(text)} has half a character, so it is not text`)
@@ -51,13 +59,17 @@ export const notAMappingMessage = 'it holds no names with values'
 export const duplicateNameMessage = (name: string): string =>
   `the name ${JSON.stringify(name)} is there twice, but must be unique`
 
+/** A key and value to import, with the line of the input file that defines them. */
 export interface ImportEntry {
   readonly key: Buffer
   readonly value: Buffer
   readonly line: number
 }
 
-/** Names become levels, each value a key: `{"db":{"port":5432}}` is `db/port`. */
+/**
+ * Yields one entry per value, using nested field names as path segments: `{"db":{"port":5432}}`
+ * yields the key `db/port`.
+ */
 export function* flattenMapping(
   { values }: MappingNode,
   separator: string,
@@ -84,7 +96,10 @@ function toJson(value: DocumentNode): string {
   return `{${Array.from(value.values, ([name, child]) => `${JSON.stringify(name)}:${toJson(child)}`)}}`
 }
 
-/** Undefined: it is something else. Buffer takes any text and leaves out what it cannot read. */
+/**
+ * Decodes base64, or returns undefined if `text` is not valid base64. `Buffer.from` alone would
+ * silently skip invalid characters.
+ */
 export function decodeBase64(text: string): Buffer | undefined {
   const compactText = text.replace(/\s/g, '')
   const isBase64 = compactText.length % 4 === 0 && /^[A-Za-z0-9+/]*={0,2}$/.test(compactText)

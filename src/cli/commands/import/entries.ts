@@ -1,5 +1,6 @@
-// entries.ts: keys out of files that people have anyway: an object of JSON or YAML, whose nested
-// names become levels; a file of variables (`.env`); and what other tools print.
+// This module parses the input files of `tsctl import` that are not tsctl exports: JSON or YAML
+// objects, `.env` files, the output of `get -w json`, and Consul exports. Nested field names become
+// the path segments of a key:
 //
 //     { "db": { "host": "a", "port": 5432 } }     db/host = a, db/port = 5432
 import { UsageError } from '../../framework/command.js'
@@ -16,16 +17,22 @@ import {
 } from './document.js'
 import { looksLikeJson, parseJson } from './json.js'
 
-/** The parser of YAML takes some 200 bytes of memory for each byte of the text. */
+/**
+ * The size limit for nested documents. The YAML parser needs about 200 bytes of memory per byte of
+ * input.
+ */
 const nestedCharactersMax = 4 * 1024 * 1024
 
-/** In the order of the file. @throws UsageError naming the file, the line and what is wrong */
+/**
+ * Detects the format of `text` and returns its key-value entries in file order.
+ * @throws UsageError naming the file, the line and the problem
+ */
 export async function parseEntries(
   text: string,
   { file, separator }: { file: string; separator: string },
 ): Promise<ImportEntry[]> {
   if (text.trim() === '') throw new UsageError(`${file}: it is empty`, 1)
-  // The line ends of old Macs.
+  // Classic Mac OS files end their lines with CR alone.
   const normalizedText = text.includes('\n') ? text : text.replaceAll('\r', '\n')
   try {
     if (/^\s*```/.test(normalizedText))
@@ -46,7 +53,10 @@ export async function parseEntries(
 const tooLargeMessage =
   'it is over 4 MB, too large for nested names; write a line {"key":…,"value":…} for each'
 
-/** JSON is nearly YAML, and read in a twentieth of the time. */
+/**
+ * Parses `text` as JSON or YAML. JSON is almost a subset of YAML, but is tried first because it
+ * parses 20 times faster.
+ */
 async function parseDocument(text: string): Promise<DocumentNode> {
   const jsonResult = looksLikeJson(text) ? tryParseJson(text) : undefined
   if (jsonResult !== undefined && !(jsonResult instanceof SyntaxProblem)) return jsonResult
@@ -55,7 +65,8 @@ async function parseDocument(text: string): Promise<DocumentNode> {
   try {
     return parseYaml(text)
   } catch (error) {
-    // Whoever writes JSON knows nothing of the rules of YAML.
+    // If the text looks like JSON, report the JSON error: a YAML error would only confuse its
+    // author.
     throw jsonResult ?? error
   }
 }
@@ -69,11 +80,17 @@ function tryParseJson(text: string): DocumentNode | SyntaxProblem {
   }
 }
 
-/** `get -w json`; a settings file may begin with a name like that, too, but not with its id. */
+/**
+ * Returns whether `text` is the output of `get -w json`. A configuration file may also start with a
+ * `header` field, but not with a `cluster_id` inside it.
+ */
 const isGetJsonOutput = (text: string): boolean =>
   /^\s*\{\s*"header"\s*:\s*\{\s*("cluster_id"|\})/.test(text)
 
-/** @throws WrittenProblem */
+/**
+ * Parses the output of `get -w json`.
+ * @throws WrittenProblem
+ */
 function parseGetJsonOutput(text: string): ImportEntry[] {
   const decodeField = (kv: unknown, name: string): Buffer => {
     const base64: unknown = (kv as Record<string, unknown> | null)?.[name] ?? ''
@@ -96,8 +113,8 @@ function parseGetJsonOutput(text: string): ImportEntry[] {
 }
 
 /**
- * What `consul kv export` writes, `[{"key":"app/host","flags":0,"value":"ZGIx"}]`, and what its API
- * answers, where the fields are called `Key`, `Flags` and `Value`.
+ * Parses the output of `consul kv export`, `[{"key":"app/host","flags":0,"value":"ZGIx"}]`, or a
+ * response of Consul's API, which names the fields `Key`, `Flags` and `Value`.
  * @throws WrittenProblem
  */
 function parseConsulExport({ items, line }: ListNode): ImportEntry[] {
@@ -125,17 +142,25 @@ function consulField(item: DocumentNode, name: string) {
 
 const assignmentPattern = /^\s*(?:export\s+)?([A-Za-z_][\w.-]*)\s*=(.*)$/
 
-/** A file of variables: by its name, or because its first line that is no comment is NAME=VALUE. */
+/**
+ * Detects a `.env` file, either by its name or because its first non-comment line is NAME=VALUE.
+ */
 function isEnvFile(text: string, file: string): boolean {
   if (/(^|[/\\])\.env[^/\\]*$|\.env$/.test(file)) return true
   const [first = ''] = /^(?!\s*(#|$)).*/m.exec(text) ?? []
   return assignmentPattern.test(first)
 }
 
-/** Of a value between quotes. What is longer lacks its end. */
+/**
+ * The maximum number of lines in a quoted value. A longer value is assumed to lack its closing
+ * quote.
+ */
 const valueLinesMax = 1000
 
-/** @throws WrittenProblem */
+/**
+ * Parses a `.env` file.
+ * @throws WrittenProblem
+ */
 function parseEnvFile(text: string): ImportEntry[] {
   const entries = new Map<string, ImportEntry>()
   const lines = text.split(/\r?\n/)
@@ -146,7 +171,7 @@ function parseEnvFile(text: string): ImportEntry[] {
     const [, name, rest = ''] = assignmentPattern.exec(lineText) ?? []
     if (name === undefined) throw new WrittenProblem(line, 'it is not NAME=VALUE')
     if (entries.has(name)) throw new WrittenProblem(line, duplicateNameMessage(name))
-    // Certificates and keys stand between quotes on many lines.
+    // A quoted value, such as a certificate or a private key, may span many lines.
     const valueLines = [rest]
     let value = parseEnvValue(rest, line)
     while (value === undefined && valueLines.length < valueLinesMax && ++index < lines.length) {
@@ -161,18 +186,21 @@ function parseEnvFile(text: string): ImportEntry[] {
 
 const escapes: Readonly<Record<string, string>> = { n: '\n', r: '\r', t: '\t' }
 
-/** Undefined: the quote that it begins with goes on. */
+/**
+ * Parses the text after `NAME=`. Returns undefined if its opening quote has not been closed yet.
+ */
 function parseEnvValue(text: string, line: number): string | undefined {
   const trimmedText = text.trimStart()
   const [quote] = trimmedText
-  // In the middle of a word # is no comment: a colour is #fff.
+  // `#` starts a comment only after whitespace, so that a color such as #fff is preserved.
   if (quote !== '"' && quote !== "'") return text.replace(/\s+#.*$/, '').trim()
   const [quotedText, singleQuoted, doubleQuoted = ''] =
     /^(?:'([^']*)'|"((?:[^"\\]|\\[\s\S])*)")/.exec(trimmedText) ?? []
   if (quotedText === undefined) return undefined
   const trailingText = trimmedText.slice(quotedText.length)
   if (!/^\s*(#.*)?$/.test(trailingText)) {
-    // A shell puts both together, other programs take the quotes for a part of the value.
+    // This is ambiguous: a shell concatenates the two parts, while other programs keep the quotes
+    // as part of the value.
     const hint = 'put the whole value between quotes'
     throw new WrittenProblem(
       line,

@@ -1,6 +1,7 @@
-// json.ts: reads JSON without making numbers of what is written: JavaScript would round an id of
-// twenty digits, and take the last of two equal names. Comments and a comma behind the last item
-// are taken, too: settings of editors and compilers have them.
+// This module is the JSON parser of `tsctl import`. Unlike `JSON.parse`, it keeps numbers as text
+// (JavaScript would round a 20-digit ID) and rejects duplicate field names instead of keeping the
+// last one. It also accepts comments and trailing commas, which are common in the configuration
+// files of editors and compilers.
 import {
   checkWellFormed,
   type DocumentNode,
@@ -9,10 +10,16 @@ import {
   WrittenProblem,
 } from './document.js'
 
-/** What nests deeper was not written by a person, and would exhaust the stack. */
+/**
+ * The nesting limit. No hand-written document is deeper, and unlimited recursion would overflow the
+ * stack.
+ */
 const depthMax = 500
 
-/** @throws WrittenProblem */
+/**
+ * Parses `text` into a document tree.
+ * @throws WrittenProblem
+ */
 export function parseJson(text: string): DocumentNode {
   const parser = new JsonParser(text)
   const value = parser.parseValue(0)
@@ -25,7 +32,10 @@ const literalPattern =
   /-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?(?![\w.+-])|(?:true|false|null)\b/y
 const stringPattern = /"[^"\\\n]*(?:\\.[^"\\\n]*)*"/y
 
-/** YAML may begin with a bracket, too, and has no quotes around names then. */
+/**
+ * Returns whether `text` starts like JSON. YAML can also start with a bracket, but its field names
+ * are then unquoted.
+ */
 export function looksLikeJson(text: string): boolean {
   whitespacePattern.lastIndex = 0
   const [{ length } = ''] = whitespacePattern.exec(text) ?? []
@@ -35,7 +45,7 @@ export function looksLikeJson(text: string): boolean {
 class JsonParser {
   readonly #text: string
   #offset = 0
-  /** Lines up to here, and where the last of them ends. */
+  /** The current line number. `#lineEndOffset` is the offset at which that line ends. */
   #lineNumber = 1
   #lineEndOffset: number
 
@@ -79,7 +89,10 @@ class JsonParser {
     return Array.from(this.#itemsUntil(']'), () => this.parseValue(depth + 1))
   }
 
-  /** Stands at each item of a list or an object, whose end is the closing bracket. */
+  /**
+   * Yields once at the start of each item of an array or object, then consumes the `closing`
+   * bracket.
+   */
   *#itemsUntil(closing: string): Generator<undefined, void, undefined> {
     this.#offset++
     for (;;) {
@@ -135,7 +148,9 @@ class JsonParser {
   }
 }
 
-/** Undefined: an escape that there is not, or a tab. */
+/**
+ * Decodes a JSON string literal. Returns undefined if it contains an invalid escape or a raw tab.
+ */
 function decodeString(token: string): string | undefined {
   try {
     return String(JSON.parse(token))

@@ -1,26 +1,27 @@
-// seen-keys.ts: Bloom filters find keys that come twice, in three bytes a key. Each key sets some
-// bits of a table. One whose bits were all set may have come before, or look so: among forty
-// million keys, ten thousand do. A fuller table would confuse many more, so there is another one.
+// `KeyBloomFilter` detects possible duplicate keys with about three bytes of memory per key. Each
+// key sets a few bits in a table. If all of those bits were already set, the key is either a
+// duplicate or a false positive (about 10,000 in 40 million keys). The false positive rate rises
+// quickly as a table fills, so another table is added at a fixed number of keys.
 import { KeyHash } from '../../../data/snapshot/key-table.js'
 
-/** 16 MB. */
+/** Each table has 2^27 bits, which is 16 MB. */
 const indexBits = 27
 const bitsPerKey = 6
 const keysMaxDefault = 5_000_000
 
 export class KeyBloomFilter {
   readonly #keysMax: number
-  /** The last one takes the keys. */
+  /** New keys are added to the last table. */
   readonly #tables: Uint32Array[] = []
   #count = 0
   readonly #hash = new KeyHash()
 
-  /** `keysMax`: of a table. */
+  /** `keysMax` is the number of keys per table. */
   constructor(keysMax = keysMaxDefault) {
     this.#keysMax = keysMax
   }
 
-  /** Whether the key may have come before. */
+  /** Adds `key` and returns whether it may have been added before. */
   add(key: Uint8Array): boolean {
     if (this.#count++ % this.#keysMax === 0)
       this.#tables.push(new Uint32Array(2 ** (indexBits - 5)))

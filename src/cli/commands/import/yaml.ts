@@ -1,6 +1,7 @@
-// yaml.ts: reads YAML without making numbers, dates or nothing of what is written. Quotes, blocks,
-// anchors and merged names mean what YAML defines; what cannot be said by keys with text, as a tag
-// of another program, is refused.
+// This module is the YAML parser of `tsctl import`. It keeps every scalar as text instead of
+// converting it to a number, a date or null. Quoting, block scalars, anchors and merge keys follow
+// the YAML specification. Anything that cannot be represented as keys and values, such as an
+// application-specific tag, is rejected.
 import * as yaml from 'yaml'
 import {
   checkWellFormed,
@@ -13,15 +14,25 @@ import {
   WrittenProblem,
 } from './document.js'
 
-/** What aliases may repeat: a few lines can stand for more than any memory. */
+/**
+ * The limit on alias expansion. Without it, a few lines could expand to more than the available
+ * memory.
+ */
 const expandedCharactersMax = 16 * 1024 * 1024
-/** An item without text takes memory, too. */
+/**
+ * The number of characters charged for each expanded node, because even a node without text uses
+ * memory.
+ */
 const charactersPerNode = 64
 
-/** @throws WrittenProblem */
+/**
+ * Parses `text`, which must contain one YAML document, into a document tree.
+ * @throws WrittenProblem
+ */
 export function parseYaml(text: string): DocumentNode {
   const lineCounter = new yaml.LineCounter()
-  // Only text: what looks like a number is none. Equal names are looked for here, faster.
+  // The failsafe schema keeps all scalars as text. `YamlConverter` detects duplicate keys itself,
+  // faster than the library does.
   const options = { schema: 'failsafe', resolveKnownTags: false, uniqueKeys: false } as const
   const documents = [yaml.parseAllDocuments(text, { ...options, lineCounter })].flat()
   for (const { errors } of documents) {
@@ -32,7 +43,7 @@ export function parseYaml(text: string): DocumentNode {
   }
   const converter = new YamlConverter(text, lineCounter)
   const [first, second] = documents.flatMap(({ contents }) => {
-    // Of comments alone.
+    // A document that contains only comments is empty.
     const isEmpty = contents === null || (yaml.isScalar(contents) && contents.source === '')
     return isEmpty ? [] : [contents]
   })
@@ -50,11 +61,11 @@ const textTags = ['str', 'int', 'float', 'bool', 'null', 'timestamp'].map(coreTa
 class YamlConverter {
   readonly #source: string
   readonly #lineCounter: yaml.LineCounter
-  /** By name; a later one takes the place of an earlier one. */
+  /** The anchored nodes by name. A later anchor replaces an earlier one of the same name. */
   readonly #anchors = new Map<string, yaml.Node>()
-  /** Nodes that contain the one at hand: an alias of one of them never ends. */
+  /** The ancestors of the current node. An alias to one of them would expand forever. */
   readonly #ancestors = new Set<yaml.Node>()
-  /** Aliases that the node at hand is read for. */
+  /** The number of aliases that are being expanded around the current node. */
   #aliasDepth = 0
   #expandedCharacters = 0
 
@@ -67,7 +78,7 @@ class YamlConverter {
     return Math.max(1, this.#lineCounter.linePos(range?.[0] ?? 0).line)
   }
 
-  /** `isFlow`: it stands between brackets. */
+  /** Converts a YAML node. `isFlow` is true inside a flow collection (`[…]` or `{…}`). */
   convert(node: yaml.Node, isFlow = false): DocumentNode {
     const line = this.lineOf(node)
     if (yaml.isAlias(node)) return this.#expandAlias(node, line)
@@ -119,7 +130,7 @@ class YamlConverter {
         throw new WrittenProblem(name.line, duplicateNameMessage(name.text))
       else values.set(name.text, valueNode)
     }
-    // Its own names count more, and then those that were merged first.
+    // The mapping's own keys take precedence over merged keys, and earlier merges over later ones.
     for (const item of mergeSources.flatMap((mergeSource) =>
       mergeSource.kind === 'list' ? mergeSource.items : [mergeSource],
     )) {
@@ -163,11 +174,14 @@ class YamlConverter {
 
 const nullScalar = (line: number): ScalarNode => ({ kind: 'text', line, text: '', literal: 'null' })
 
-/** In quotes it is a name like others. */
+/** Only an unquoted `<<` is a merge key; a quoted one is an ordinary name. */
 const isMergeKey = (key: yaml.Node): boolean =>
   yaml.isScalar(key) && key.type === 'PLAIN' && key.source === '<<'
 
-/** What a list, which is stored as JSON, has without quotes. */
+/**
+ * Returns the JSON literal (null, boolean or number) for a plain scalar, or undefined for a string.
+ * It is used inside lists, which are stored as JSON.
+ */
 function toJsonLiteral(text: string): string | undefined {
   if (/^(~|null|Null|NULL|)$/.test(text)) return 'null'
   if (/^(true|True|TRUE|false|False|FALSE)$/.test(text)) return text.toLowerCase()

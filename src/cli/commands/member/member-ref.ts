@@ -1,5 +1,6 @@
-// named-member.ts: members by their names, where etcdctl takes ids alone: `member remove m3`. An id
-// that exists wins over a name that looks like one. Under the name etcdctl only ids count.
+// This module lets commands identify a member by name (`member remove m3`), where etcdctl accepts
+// only IDs. An existing member ID takes precedence over a name that looks like an ID. When the
+// program is invoked as `etcdctl`, only IDs are accepted.
 import {
   type CommandContext,
   type CommandLine,
@@ -8,13 +9,17 @@ import {
   UsageError,
 } from '../../framework/command.js'
 
+/** A command-line argument that identifies a member by ID or by name. */
 export interface MemberRef {
-  /** Decimal, as in the messages; empty: the word is no id. */
+  /** The member ID in decimal, as in API messages. Empty if the argument is not a valid ID. */
   readonly memberId: string
   readonly name?: string
 }
 
-/** @param refuse makes the error of etcdctl for a word that is no id */
+/**
+ * Parses a member argument without contacting the cluster. `invalidIdError` builds etcdctl's error
+ * for an argument that is not a valid ID.
+ */
 export function parseMemberRef(
   arg: string,
   line: Pick<CommandLine, 'program'> | undefined,
@@ -27,6 +32,7 @@ export function parseMemberRef(
   return acceptsNames ? { memberId, name: arg } : { memberId }
 }
 
+/** Returns the decimal ID of the member, looking up its name in the member list if necessary. */
 export async function resolveMemberId(
   ctx: CommandContext,
   { memberId, name }: MemberRef,
@@ -35,7 +41,8 @@ export async function resolveMemberId(
   if (name === undefined) return memberId
   const { cluster } = await ctx.connect()
   const listPromise = cluster.memberList({ linearizable: false }, ctx.commandBudget()())
-  // An id needs no list; whatever is wrong, the change itself will say.
+  // A valid ID works without the member list, so ignore a failure here. The request that follows
+  // will report it.
   const { members } =
     memberId === '' ? await listPromise : await listPromise.catch(() => ({ members: [] }))
   if (members.some(({ ID }) => ID === memberId)) return memberId

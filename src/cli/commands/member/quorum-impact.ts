@@ -1,6 +1,6 @@
-// votes.ts: what adding or removing a member does to the majority. A person is told before it
-// happens, and asked where the cluster would be left without one: it then takes no writes, not even
-// the one that would undo the change.
+// This module works out how adding or removing a member affects the quorum, and shows that to an
+// interactive user beforehand. It prompts for confirmation if the cluster would lose its quorum,
+// because such a cluster accepts no writes, not even the one that would undo the change.
 
 import {
   describeTolerance,
@@ -14,15 +14,18 @@ import { surveyMembers } from '../../framework/endpoints.js'
 
 export type MembershipChange = { add: string; isLearner: boolean } | { removeId: string }
 
-/** How long each member may take to say that it is there. */
+/** The time that each member has to respond to the status request. */
 const statusTimeoutMs = 2000
 
-/** Tells a person what the change does. False: it is not to be made. */
+/**
+ * Prints the impact of `change` and prompts if the quorum would be lost. Returns false if the user
+ * declines.
+ */
 export async function confirmMembershipChange(
   ctx: CommandContext,
   change: MembershipChange,
 ): Promise<boolean> {
-  // When nobody can be asked, the change itself will say why.
+  // If the cluster is unreachable, continue: the membership request itself will report the error.
   const members = await surveyMembers(ctx, { timeoutMs: statusTimeoutMs }).catch(() => undefined)
   if (members === undefined) return true
   const { text, losesQuorum } = quorumImpactOf(change, members)
@@ -34,10 +37,11 @@ export async function confirmMembershipChange(
 
 export interface QuorumImpact {
   text: string
-  /** The healthy members would be too few to decide anything. */
+  /** Whether too few healthy members would remain to form a quorum. */
   losesQuorum: boolean
 }
 
+/** Describes the quorum and the failure tolerance that the cluster would have after `change`. */
 export function quorumImpactOf(
   change: MembershipChange,
   members: readonly MemberView[],

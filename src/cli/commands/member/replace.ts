@@ -1,6 +1,7 @@
-// replace.ts: member replace: a broken member goes, a new one takes its name and its place. First
-// the old one, because a cluster that has both needs more votes than it may have. What could refuse
-// the new one is looked at before anything changes.
+// `tsctl member replace` removes a failed member and adds a learner to take over its name. The old
+// member is removed first, because a cluster that contains both needs a larger quorum than it may
+// be able to reach. Conditions that would make the cluster reject the new member are checked before
+// anything changes.
 
 import type { Connection } from '../../../connection/connect.js'
 import { pause } from '../../../connection/retry.js'
@@ -12,15 +13,16 @@ import { surveyMembers } from '../../framework/endpoints.js'
 import { formatSuggestedCommand } from '../../framework/suggested-command.js'
 
 export interface ReplaceOptions {
-  /** Decimal. */
+  /** The decimal ID of the member to replace. */
   memberId: string
-  /** Of the new member; empty: those of the old one. */
+  /** The peer URLs of the new member. If empty, those of the old member are reused. */
   peerUrlList: readonly string[]
 }
 
-/** How long each member may take to say that it is there. */
+/** The time that each member has to respond to the status request. */
 const statusTimeoutMs = 2000
 
+/** Replaces the member, then prints the commands that start and promote the new one. */
 export async function replaceMember(ctx: CommandContext, options: ReplaceOptions): Promise<void> {
   const { memberId } = options
   const views = await surveyMembers(ctx, { timeoutMs: statusTimeoutMs })
@@ -32,7 +34,7 @@ export async function replaceMember(ctx: CommandContext, options: ReplaceOptions
     otherMembers.map(({ member }) => member),
     peerUrlList,
   )
-  // The old one may be who answered so far, and will not any more.
+  // The current connection may lead to the old member, which stops responding once it is removed.
   const endpoints = otherMembers.flatMap(({ result }) => result?.endpoint ?? [])
   if (endpoints.length === 0) throw nothingChangedError('no other member answers')
   const connection = await ctx.connect({ endpoints })
@@ -48,7 +50,8 @@ export async function replaceMember(ctx: CommandContext, options: ReplaceOptions
     )
     throw error
   })
-  // Only now: a reader that is gone, or a format that has no such answers, ends the command.
+  // Print only after both changes, because a closed output or an unsupported format would abort the
+  // command halfway.
   try {
     await ctx.print({ kind: 'memberRemove', response: removeResponse, memberId })
     await ctx.print({ kind: 'memberAdd', response: addResponse, name, peerUrls })
@@ -67,7 +70,10 @@ export async function replaceMember(ctx: CommandContext, options: ReplaceOptions
 const nothingChangedError = (reason: string): CommandError =>
   new CommandError(`nothing was changed: ${reason}`, { exitCode: 1 })
 
-/** What a cluster says no to when the old member is gone already. */
+/**
+ * Throws if the cluster would reject the new member, which would otherwise happen only after the
+ * old one was removed.
+ */
 function checkCanAddLearner(otherMembers: readonly Member[], peerUrlList: readonly string[]): void {
   const learner = otherMembers.find(({ isLearner }) => isLearner)
   if (learner !== undefined) {
@@ -83,7 +89,10 @@ function checkCanAddLearner(otherMembers: readonly Member[], peerUrlList: readon
   }
 }
 
-/** What passes when the others have a leader again: the old member may have been theirs. */
+/**
+ * The errors that clear once the remaining members have a leader again. The old member may have
+ * been their leader.
+ */
 const transientCodes: readonly unknown[] = ['noLeader', 'leaderChanged', 'unhealthy']
 const retryDelayMs = 200
 
@@ -114,13 +123,16 @@ const formatInitialCluster = (
     )
     .join(',')
 
-/** The flags that are the same for `tsctl server` and for etcd. */
+/**
+ * Returns the arguments that start the new member. The flags are the same for `tsctl server` and
+ * etcd.
+ */
 function serverStartArgs(
   oldMember: Member,
   { name, peerUrlList, cluster }: { name: string; peerUrlList: readonly string[]; cluster: string },
 ): readonly string[] {
   const host = urlHost(peerUrlList[0] ?? '')
-  // On the new machine clients find it at the port of the old one.
+  // Clients reach the new member on its new host, at the old member's ports.
   const clientUrls = oldMember.clientURLs.map((url) => {
     const { scheme, port } = parseMemberUrl(url)
     return `${scheme}://${host}${port === '' ? '' : `:${port}`}`
@@ -145,13 +157,16 @@ function serverStartArgs(
   ]
 }
 
-/** As it stands in a URL. */
+/** Returns the host of `url`, in brackets if it is an IPv6 address. */
 const urlHost = (url: string): string => {
   const { host } = parseMemberUrl(url)
   return host.includes(':') ? `[${host}]` : host
 }
 
-/** A server listens at an address. Where there is only a name, at all that the machine has. */
+/**
+ * Returns the URL to listen on. A server must bind to an IP address, so a host name is replaced
+ * with 0.0.0.0.
+ */
 const toListenUrl = (url: string): string => {
   const { scheme, host, port } = parseMemberUrl(url)
   const isHostName = !/^[\d.]+$/.test(host) && !host.includes(':') && host !== 'localhost'

@@ -1,5 +1,5 @@
-// guarded.ts: a put that happens only if the key is as expected, and a put that brings a lease of
-// its own. When the condition fails nothing is written, and the exit code is 7.
+// This module implements `put` with a condition (--if-absent, --if-rev, --if-value) or with its own
+// lease (--ttl). If the condition fails, nothing is written and the exit code is 7.
 
 import { revokeLease } from '../../../connection/concurrency/session.js'
 import type { Connection } from '../../../connection/connect.js'
@@ -11,7 +11,7 @@ import type {
 } from '../../../protocol/etcd/gen/rpc.js'
 import { argToBytes, CommandError, goQuote } from '../../framework/command.js'
 
-/** What must hold, or nothing is written. */
+/** The conditions that the key must meet for the put to take effect. */
 export interface PutCondition {
   readonly isAbsent: boolean
   readonly revision: bigint | undefined
@@ -21,11 +21,15 @@ export interface PutCondition {
 export interface ConditionalPutOptions {
   key: string
   condition: PutCondition
-  /** Of a lease made for this key; undefined: none. */
+  /** The TTL of a lease to grant for this key, or undefined to grant none. */
   ttlSeconds: number | undefined
   request: DeepPartial<PutRequest>
 }
 
+/**
+ * Runs the put in a transaction. If the condition fails, revokes the lease that it granted and
+ * throws a `CommandError`.
+ */
 export async function conditionalPut(
   { kv, lease }: Pick<Connection, 'kv' | 'lease'>,
   { key, condition, ttlSeconds, request }: ConditionalPutOptions,

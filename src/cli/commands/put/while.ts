@@ -1,5 +1,5 @@
-// while.ts: put KEY VALUE --while -- command: the key is there for as long as the command runs. So
-// a service registers itself without a line of code.
+// `tsctl put KEY VALUE --while -- command` keeps a key in the cluster for as long as a command
+// runs. This lets a service register itself without any code changes.
 
 import { register } from '../../../connection/concurrency/registration.js'
 import { runInForeground } from '../../framework/child-process.js'
@@ -9,11 +9,12 @@ import { displayText } from '../../output/display-text.js'
 export interface PutWhileOptions {
   readonly key: string
   readonly value: string
-  /** How long the key stays when this machine dies. */
+  /** The lease TTL, which is how long the key remains if this machine fails. */
   readonly ttlSeconds: number
   readonly command: readonly string[]
 }
 
+/** Creates the key, runs the command, and deletes the key when the command exits. */
 export async function putWhile(ctx: CommandContext, options: PutWhileOptions): Promise<void> {
   const { value, ttlSeconds, command } = options
   const budget = ctx.commandBudget()
@@ -32,7 +33,8 @@ export async function putWhile(ctx: CommandContext, options: PutWhileOptions): P
   try {
     await runInForeground(ctx, command, ctx.env)
   } finally {
-    // How the command ended is what counts. The lease takes the key away in any case.
+    // Ignore a cleanup failure so that the command's exit status is reported. The key is deleted
+    // anyway when its lease expires.
     await registration.end().catch(() => undefined)
   }
 }

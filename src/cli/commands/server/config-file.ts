@@ -1,20 +1,24 @@
-// config-file.ts: a configuration file of etcd (--config-file), YAML or JSON, as texts of flags:
+// This module reads an etcd configuration file (--config-file, YAML or JSON) and converts it to
+// flag values:
 //
 //   name: m1                            name                   m1
 //   log-outputs: [stderr]        ──►    log-outputs            stderr
 //   client-transport-security:
 //     cert-file: server.pem             cert-file              server.pem
 //
-// Keys are names of flags, in capitals or not; some stand in sections. A key without a value leaves
-// the default. As with etcd the file is the only source: no flag and no variable adds to it.
+// Keys are case-insensitive flag names, some of them nested in sections. A key without a value
+// keeps the default. As in etcd, the file is the only source of settings: flags and environment
+// variables are ignored.
 //
-// Etcd passes over keys that it does not know. Here the log warns of them, and inside a section
-// about TLS they stop the server: whoever wrote one there wanted to keep somebody out.
+// etcd ignores unknown keys. This server logs a warning for them, and refuses to start if one is in
+// a TLS section, where it was probably meant to restrict access.
 import { parse } from 'yaml'
 import { UsageError } from '../../framework/command.js'
 import { allSettings, type FlagLookup, type SettingDescription } from './setting.js'
 
-/** Sections that say who may come in. The last two are Go's own names, which etcd reads, too. */
+/**
+ * The sections that control access. The last two are the Go field names, which etcd also accepts.
+ */
 const securitySections: readonly string[] = [
   'client-transport-security',
   'peer-transport-security',
@@ -22,7 +26,7 @@ const securitySections: readonly string[] = [
   'peertlsinfo',
 ]
 
-/** By its key in lower case. */
+/** The settings, indexed by each of their lowercase configuration keys. */
 const settingsByKey: ReadonlyMap<string, SettingDescription> = new Map(
   allSettings.flatMap((setting) => {
     const { flag, former = [], keys = [] } = setting
@@ -34,7 +38,10 @@ const isSection = (key: string): boolean =>
   [...settingsByKey.keys()].some((item) => item.startsWith(`${key}.`)) ||
   securitySections.includes(key)
 
-/** @throws UsageError when the content is not YAML, or a key has a value that it cannot have */
+/**
+ * Parses the file into flag values and a list of unknown keys.
+ * @throws UsageError if the content is not YAML or a key has an invalid value
+ */
 export function readConfigFile(content: string): { texts: FlagLookup; unknownKeys: string[] } {
   const texts = new Map<string, string>()
   const unknownKeys: string[] = []
@@ -70,7 +77,7 @@ function unknownSecurityKeyError(path: readonly string[]): UsageError {
 
 function parseYaml(content: string): unknown {
   try {
-    // Of 1.1, as etcd's reader: `yes` and `off` are truth values there.
+    // etcd parses YAML 1.1, in which `yes` and `off` are booleans.
     return parse(content, { version: '1.1', uniqueKeys: true, intAsBigInt: true })
   } catch (error) {
     const [line] = String(error instanceof Error ? error.message : error).split('\n')
@@ -88,17 +95,23 @@ function toFlagValue(setting: SettingDescription, value: unknown): string {
   const { flag: name } = setting
   if (Array.isArray(value))
     return value.map((item) => quoteListItem(scalarText(name, item))).join(',')
-  // A number without a unit stands for nanoseconds, as in Go's JSON.
+  // A duration without a unit is in nanoseconds, as in Go's JSON encoding.
   const isBareDuration =
     typeof value === 'bigint' && 'kind' in setting && setting.kind === 'duration'
   return isBareDuration ? `${value}ns` : scalarText(name, value)
 }
 
-/** A name may hold a comma of its own, which does not end it in a file. */
+/**
+ * Quotes a list item that contains a comma or a quote, so that it stays one item in the
+ * comma-separated flag value.
+ */
 const quoteListItem = (text: string): string =>
   /[",]/.test(text) ? `"${text.replaceAll('"', '""')}"` : text
 
-/** A mapping, or a date without quotes, is not a text that anybody meant. */
+/**
+ * Converts a scalar to text. A mapping or an unquoted date is rejected, because its string form is
+ * not what the author intended.
+ */
 function scalarText(name: string, value: unknown): string {
   if (typeof value !== 'object' || value === null) return String(value ?? '')
   throw new UsageError(`invalid ${name} in the configuration file: not a text`, 1)

@@ -1,5 +1,5 @@
-// flags.ts: the flags of a member, with the names, variables (ETCD_*) and texts of etcd. The
-// commands that start a server share them.
+// This module declares and parses the server flags, using etcd's flag names, ETCD_* variables and
+// error messages. `tsctl server` and `tsctl run` share it.
 
 import type { LogLevel } from '../../../platform/log.js'
 import { type ConfigOf, defaultsOf, type Settings } from '../../../server/setting.js'
@@ -22,17 +22,16 @@ import {
 import { formatDefault, helpPlaceholder, parseSettingValue } from './setting-values.js'
 
 export interface ServerSettings {
-  /** What was given, by a flag or its variable. */
+  /** The settings that were specified by a flag or an environment variable. */
   overrides: Partial<ServerConfig>
   log: LogSettings
-  /** Flags that were given and set nothing here. */
+  /** The flags that were specified but have no effect in this server. */
   ignored: readonly string[]
 }
 
 /**
- * Declares the flags.
- * @param except those that make no sense for a command that decides by itself. It has defaults of
- * its own, too, so help does not tell those of a server.
+ * Declares the server flags on `command`. `except` lists the flags that the command sets itself.
+ * Such a command also has its own defaults, so its help omits the server defaults.
  */
 export function declareServerFlags<Flags>(
   command: ArgsDeclaration<Flags>,
@@ -45,7 +44,7 @@ export function declareServerFlags<Flags>(
       'kind' in setting ? helpPlaceholder(setting) : 'isSwitch' in setting ? '' : ' <string>'
     const option = command.createOption(`--${flag}${value}`, about)
     if ('kind' in setting && except === undefined) option.default(undefined, formatDefault(setting))
-    // A switch that sets nothing may have any text, as etcd's own ignored flags may.
+    // An ignored boolean flag accepts any value, like the flags that etcd itself ignores.
     if ('isSwitch' in setting) option.argParser((text) => text)
     command.addOption(isUnsupported(setting) ? option.hideHelp() : option)
     for (const item of former)
@@ -57,7 +56,10 @@ export function declareServerFlags<Flags>(
 const isUnsupported = (setting: SettingDescription): setting is UnsupportedSetting =>
   unsupportedSettings.includes(setting)
 
-/** @throws UsageError */
+/**
+ * Parses the server and log settings from flag values, skipping the flags in `except`.
+ * @throws UsageError
+ */
 export function parseServerSettings(
   texts: FlagLookup,
   { logLevel, except = [] }: { logLevel: LogLevel; except?: readonly string[] },
@@ -84,7 +86,10 @@ export function parseServerSettings(
   }
 }
 
-/** @throws UsageError */
+/**
+ * Parses the settings in `table` that have a value.
+ * @throws UsageError
+ */
 function parseSettings<T extends Settings>(table: T, texts: FlagLookup): Partial<ConfigOf<T>> {
   const entries = Object.entries(table).flatMap(([name, setting]) => {
     const text = flagValueOf(setting, texts)
@@ -93,10 +98,11 @@ function parseSettings<T extends Settings>(table: T, texts: FlagLookup): Partial
       parseSettingValue(candidate, { setting, otherFlags: texts })
     return [[name, parseFlagValue(setting.flag, text, parse)]]
   })
-  return Object.fromEntries(entries) as Partial<ConfigOf<T>> // names and kinds are those of the table
+  // The names and types come from `table`.
+  return Object.fromEntries(entries) as Partial<ConfigOf<T>> 
 }
 
-/** The text that was given for a setting under any of its names. */
+/** Returns the value of a setting under its current name or a former one. */
 function flagValueOf(
   { flag, former = [] }: SettingDescription,
   texts: FlagLookup,
@@ -108,7 +114,10 @@ function flagValueOf(
   return undefined
 }
 
-/** @throws UsageError naming the flag whose text cannot be read */
+/**
+ * Parses a flag value with `parse`.
+ * @throws UsageError naming the flag if the value is invalid
+ */
 function parseFlagValue<T>(flag: string, text: string, parse: (text: string) => T): T {
   try {
     return parse(text)
@@ -118,7 +127,10 @@ function parseFlagValue<T>(flag: string, text: string, parse: (text: string) => 
   }
 }
 
-/** Whether it asks for something that is not done. @throws UsageError if that is dangerous */
+/**
+ * Returns whether an unsupported setting requests behavior that this server lacks.
+ * @throws UsageError if ignoring the setting would be unsafe
+ */
 function requestsUnsupportedBehavior(setting: UnsupportedSetting, texts: FlagLookup): boolean {
   const { flag, about, allowedValues, silentValues = [] } = setting
   const rawText = flagValueOf(setting, texts)
@@ -130,7 +142,10 @@ function requestsUnsupportedBehavior(setting: UnsupportedSetting, texts: FlagLoo
   throw new UsageError(`--${flag}=${text} is not supported here${allowedSuffix}: ${about}`, 1)
 }
 
-/** A switch has several texts for true and for false. */
+/**
+ * Normalizes the various spellings of a boolean to `true` or `false`. Other text is returned
+ * unchanged.
+ */
 function normalizeBoolean(text: string | undefined): string | undefined {
   try {
     return text === undefined ? undefined : String(parseBool(text))
@@ -139,7 +154,10 @@ function normalizeBoolean(text: string | undefined): string | undefined {
   }
 }
 
-/** What others stand for is not there to be chosen, as with the flags that they were before 3.6. */
+/**
+ * The feature gates whose behavior is not configurable in this server, like the flags that they
+ * replaced in etcd 3.6.
+ */
 const ignoredGates: readonly string[] = [
   'FastLeaseKeepAlive',
   'PriorityRequest',
@@ -149,11 +167,15 @@ const ignoredGates: readonly string[] = [
 
 interface FeatureGates {
   readonly config: Partial<ServerConfig>
-  /** Names of those that were given and set nothing here. */
+  /** The names of the gates that were specified but have no effect in this server. */
   readonly ignored: readonly string[]
 }
 
-/** Errors have the texts of Kubernetes, whose list of gates etcd uses. @throws ValueError */
+/**
+ * Parses --feature-gates. The error messages are those of Kubernetes, whose feature gate library
+ * etcd uses.
+ * @throws ValueError
+ */
 export function parseFeatureGates(text: string): FeatureGates {
   const config: Record<string, boolean> = {}
   const ignored: string[] = []

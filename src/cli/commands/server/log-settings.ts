@@ -1,5 +1,6 @@
-// log-settings.ts: what a server logs, where to, and in which form. Files may be rotated, as etcd
-// does with the settings of its library (lumberjack): the texts of errors are etcd's.
+// This module turns the server's log flags into a log level, a format and a set of outputs. Log
+// rotation takes the same settings as etcd's rotation library (lumberjack), and the error messages
+// are etcd's.
 
 import type { LogFormat, LogLevel } from '../../../platform/log.js'
 import type { LogRotation } from '../../../platform/log-file.js'
@@ -12,14 +13,17 @@ export interface LogConfig {
   isToStdout: boolean
   isToStderr: boolean
   files: readonly string[]
-  /** Undefined: files grow. */
+  /** The rotation settings, or undefined if log files grow without limit. */
   rotation: LogRotation | undefined
 }
 
-/** Under systemd what goes to standard error goes to the journal. */
+/** The output names that mean standard error. Under systemd, standard error goes to the journal. */
 const stderrNames: readonly string[] = ['default', 'stderr', 'systemd/journal']
 
-/** @throws UsageError */
+/**
+ * Validates the log settings and resolves the outputs.
+ * @throws UsageError
+ */
 export function resolveLogConfig({
   level,
   format,
@@ -35,7 +39,7 @@ export function resolveLogConfig({
     const condition = 'when --log-rotate-config-json is defined'
     throw new UsageError(`--log-outputs requires a single file path ${condition}`, 1)
   }
-  // As for etcd: who names it wants no log at all.
+  // As in etcd, naming /dev/null disables all logging.
   const isSilent = files.includes('/dev/null')
   return {
     level,
@@ -50,10 +54,13 @@ export function resolveLogConfig({
 const megabyte = 1024 * 1024
 const dayMs = 24 * 60 * 60 * 1000
 
-/** @throws UsageError */
+/**
+ * Parses the JSON of --log-rotation-config-json.
+ * @throws UsageError
+ */
 function parseRotation(text: string): LogRotation {
   const json = parseJsonObject(text)
-  // Go takes keys in any case.
+  // Go matches JSON field names case-insensitively.
   const fields = new Map(Object.entries(json).map(([name, value]) => [name.toLowerCase(), value]))
   const integerField = (name: string): number => {
     const value = fields.get(name) ?? 0

@@ -1,6 +1,6 @@
-// setting-values.ts: how the text of a server's setting is read, by the kind of the setting.
-// Variables come in capitals; that means here what it means to etcd or, where etcd ends with an
-// error, what was plainly meant.
+// This module parses the text of a server setting according to the setting's kind. Environment
+// variables often have uppercase values. Such a value means the same as in etcd or, where etcd
+// would fail, what was evidently intended.
 
 import type { LogLevel } from '../../../platform/log.js'
 import { formatMilliseconds } from '../../../protocol/etcd/duration.js'
@@ -17,13 +17,16 @@ import type { FlagLookup, Setting, SettingValues, TokenConfig } from './setting.
 
 interface ParseContext {
   setting: Setting
-  /** What else was given, for a text whose meaning depends on it. */
+  /** The values of the other flags, for a setting whose meaning depends on them. */
   otherFlags: FlagLookup
 }
 
 type Parser<T> = (text: string, context: ParseContext) => T
 
-/** What help calls the value, and its reader. Each throws a ValueError for a text that is none. */
+/**
+ * The help placeholder and the parser for each kind. Every parser throws a `ValueError` for invalid
+ * text.
+ */
 const kinds: {
   readonly [K in keyof SettingValues]: readonly [placeholder: string, Parser<SettingValues[K]>]
 } = {
@@ -49,13 +52,16 @@ const kinds: {
   level: ['string', parseLogLevel],
 }
 
-/** What stands behind the name of its flag; nothing: it is a switch. */
+/**
+ * Returns the placeholder that follows the flag name in help, or an empty string for a boolean
+ * flag.
+ */
 export function helpPlaceholder({ kind }: Setting): string {
   const name = kind === 'choice' ? 'string' : kinds[kind][0]
   return name === '' ? '' : ` <${name}>`
 }
 
-/** Its default as one would type it; undefined: nothing, zero or no. */
+/** Returns the default as a user would type it, or undefined if it is empty, zero or false. */
 export function formatDefault({ kind, value }: Setting): string | undefined {
   if (kind === 'token') return 'simple'
   if (!value) return undefined
@@ -63,15 +69,18 @@ export function formatDefault({ kind, value }: Setting): string | undefined {
   return text === '' ? undefined : text
 }
 
-/** @throws ValueError */
+/**
+ * Parses `text` as the value of `context.setting`.
+ * @throws ValueError
+ */
 export function parseSettingValue(text: string, context: ParseContext): unknown {
   const { kind, options = [] } = context.setting
   return kind === 'choice' ? oneOf(text, options) : kinds[kind][1](text, context)
 }
 
 /**
- * The text of a name or a path, which has no blanks and quotes around it: a directory for the data
- * that is called `"/data"` is not the one that somebody meant.
+ * Returns a name or path unchanged, but rejects surrounding whitespace or quotes. A data directory
+ * literally named `"/data"` is never what the user intended.
  */
 function parseBareText(text: string): string {
   const [strayChar] = /^[\s"'\ufeff]|[\s"'\ufeff]$/.exec(text) ?? []
@@ -80,7 +89,7 @@ function parseBareText(text: string): string {
   throw new ValueError(`${description} at its end would be part of it`)
 }
 
-/** Names or URLs with commas between them; blanks around one, and empty ones, do not count. */
+/** Splits a comma-separated list of names or URLs, trimming each item and dropping empty ones. */
 function parseList(text: string): readonly string[] {
   return parseCsvList(text)
     .map((item) => item.trim())
@@ -93,14 +102,17 @@ function oneOf<T extends string>(text: string, allowed: readonly T[]): T {
   return match
 }
 
-/** Major and minor, as in 3.4 or 3.4.0. */
+/** Parses a version such as 3.4 or 3.4.0, keeping only its major and minor numbers. */
 function parseVersion(text: string): string {
   const [, numbers] = /^v?(\d+\.\d+)(\.\d+)?$/.exec(text) ?? []
   if (numbers === undefined) throw new ValueError(`${text} is not a version`)
   return `${numbers}.0`
 }
 
-/** A bare number counts hours in periodic mode, revisions in revision mode. */
+/**
+ * Parses the auto-compaction retention. A number without a unit means hours in periodic mode and
+ * revisions in revision mode.
+ */
 function parseRetention(text: string, mode: string | undefined): number {
   if (mode?.toLowerCase() === 'revision') return parseSafeInt(text)
   return /^\d+$/.test(text) ? parseSafeUint(text) * 60 * 60 * 1000 : parseGoDurationMs(text)
@@ -108,23 +120,27 @@ function parseRetention(text: string, mode: string | undefined): number {
 
 const levels = ['debug', 'info', 'warn', 'error', 'panic', 'fatal'] as const
 
-/** A panic of etcd is an error here. */
+/** Parses a log level. etcd's `panic` level maps to `error`. */
 function parseLogLevel(text: string): LogLevel {
   const level = oneOf(text.replace(/^dpanic$/i, 'panic').replace(/^warning$/i, 'warn'), levels)
   return level === 'panic' ? 'error' : level
 }
 
-// The text of --auth-token, taken apart as etcd does:
+// The value of --auth-token is parsed as in etcd:
 //
 //     simple
 //     jwt,sign-method=RS256,priv-key=server.key,pub-key=server.pub,ttl=10m
 //
-// Without a private key tokens can be checked but not made, unless the method needs only a secret.
+// Without a private key, tokens can be verified but not issued, unless the signing method needs
+// only a shared secret.
 
 const defaultTtl = '5m'
 const jwtOptionNames = ['sign-method', 'priv-key', 'pub-key', 'ttl']
 
-/** @throws ValueError */
+/**
+ * Parses the value of --auth-token.
+ * @throws ValueError
+ */
 export function parseAuthToken(text: string): TokenConfig {
   const [kind, ...optionTexts] = text.split(',')
   const options = new Map(optionTexts.map(parseOption))
@@ -140,7 +156,8 @@ export function parseAuthToken(text: string): TokenConfig {
   return {
     kind,
     signMethod,
-    // With zero no token would outlive the login that made it.
+    // A TTL of zero selects the default, because the token would otherwise expire as soon as it is
+    // issued.
     ttlMs: parseGoDurationMs(options.get('ttl') || defaultTtl) || parseGoDurationMs(defaultTtl),
     ...(privateKeyFile && { privateKeyFile }),
     ...(publicKeyFile && { publicKeyFile }),

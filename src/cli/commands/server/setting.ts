@@ -1,6 +1,6 @@
-// setting.ts: every setting of etcd's server from 3.5 to 3.7: those that our server's table has,
-// and those that set nothing here. The parser of flags, the reader of configuration files and the
-// manual go by these lists, and a test holds them against the lists of the releases.
+// This module collects every server setting of etcd 3.5 to 3.7, both those that this server
+// implements and those that have no effect here. The flag parser, the configuration file reader and
+// the manual all use these lists, and a test compares them with the flags of the etcd releases.
 
 import type { Setting, SettingDescription } from '../../../server/setting.js'
 import { logSettings, settings } from '../../../server/settings.js'
@@ -16,14 +16,14 @@ export type {
 export type { LogSettings, ServerConfig } from '../../../server/settings.js'
 export { logSettings, settings, type UnsupportedSetting, unsupportedSettings }
 
-/** The settings of a member that etcd has as features, too, by the names of those. */
+/** Maps the name of an etcd feature gate to the server setting that it controls. */
 export const settingsByGate: ReadonlyMap<string, string> = new Map(
   Object.entries(settings).flatMap(([name, { gate }]) =>
     gate === undefined ? [] : [[gate, name]],
   ),
 )
 
-/** Sets several others. */
+/** The --feature-gates flag, which sets several other settings. */
 export const featureGatesSetting: SettingDescription = {
   flag: 'feature-gates',
   about: `name=true,...; known: ${[...settingsByGate.keys()].toSorted().join(', ')}`,
@@ -35,12 +35,13 @@ export const allSettings: readonly (SettingDescription | Setting | UnsupportedSe
   ...unsupportedSettings,
 ]
 
-/** What was given for a flag, by its name; undefined: nothing. */
+/** Returns the value specified for the flag `name`, or undefined if there is none. */
 export type FlagLookup = (name: string) => string | undefined
 
 /**
- * Flags as typed, by their camel case name, and variables; a flag beats its variable. An empty
- * variable is none, as in etcd: what a file of variables leaves empty keeps its default.
+ * Combines the command-line flags (keyed by camelCase name) with the ETCD_* variables. A flag takes
+ * precedence over its variable. As in etcd, an empty variable counts as unset, so an empty line in
+ * an environment file keeps the default.
  */
 export function createFlagLookup(
   flags: Readonly<Record<string, unknown>>,
@@ -55,9 +56,9 @@ export function createFlagLookup(
 }
 
 /**
- * A file of variables is read by a shell, by systemd, or by a container engine. The last leaves in
- * the value what the others take away: blanks and the CR of Windows at its end, and one pair of
- * quotes around it. The byte-order mark of Windows stays in front of the first name.
+ * Cleans up a value from an environment file. Shells and systemd strip trailing whitespace, a
+ * Windows CR and one pair of surrounding quotes, but container engines leave them in the value. A
+ * Windows byte-order mark likewise stays in front of the first variable name.
  */
 function unquoteEnvValue(value: string): string {
   const text = value.trim()

@@ -1,11 +1,11 @@
-// terminal-log.ts: formats the server's log for a terminal. It is loaded lazily, because it
-// measures text.
+// This module formats the server's log for a terminal. It is loaded lazily because it needs the
+// code that measures text width.
 import { escapeControls } from '../../output/display-text.js'
 import { truncateText } from '../../output/text-width.js'
 
 /**
- * A line of the log for a person at a terminal: `12:04:09 WARN  slow fdatasync took=1.2s`. What is
- * only for information has one line of the terminal at most.
+ * Converts a JSON log line to a short form such as `12:04:09 WARN slow fdatasync took=1.2s`. Info
+ * and debug lines are truncated to `columns`.
  */
 export function formatTerminalLogLine(line: string, columns = Infinity): string {
   const { level, ts, caller: _, msg, ...fields } = JSON.parse(line) as Record<string, unknown>

@@ -1,21 +1,24 @@
-// inert-settings.ts: the settings of etcd that set nothing in this server, with the reason.
+// This module lists the etcd settings that have no effect in this server, each with the reason.
+// There are two kinds:
 //
-//     ignored    nothing that anybody relies on depends on it, so any text is taken
-//     refused    ignoring it would let somebody in, or split a cluster: only the listed texts pass
+//     ignored    Nothing important depends on the setting, so any value is accepted.
+//     rejected   Ignoring the setting could allow unauthorized access or split a cluster, so only
+//                the listed values are accepted.
 
+/** An etcd setting that this server recognizes but does not implement. */
 export interface UnsupportedSetting {
   readonly flag: string
-  /** Why it sets nothing. */
+  /** The reason why the setting has no effect. */
   readonly about: string
   readonly former?: readonly string[]
   readonly keys?: readonly string[]
   readonly isKeyOnly?: boolean
   readonly isSwitch?: boolean
-  /** Refused, but for these texts and an empty one. */
+  /** If present, the setting is rejected unless its value is empty or one of these. */
   readonly allowedValues?: readonly string[]
-  /** These ask for what is done anyway, so the log does not mention them. */
+  /** The values that match what this server does anyway, for which no warning is logged. */
   readonly silentValues?: readonly string[]
-  /** What etcd logs when it is given, in the place of words of our own. */
+  /** The warning that etcd logs for this setting. It is logged instead of our generic warning. */
   readonly warning?: string
 }
 
@@ -28,7 +31,7 @@ const rejectedGroup = (about: string, flags: readonly FlagSpec[]): UnsupportedSe
   ignoredGroup(about, flags).map((setting) => ({ allowedValues: [], ...setting }))
 
 const booleanFlag = (flag: string) => ({ flag, isSwitch: true })
-/** What etcd tried out under another name first. */
+/** Describes a flag that etcd first introduced with the `experimental-` prefix. */
 const formerlyExperimental = (flag: string) => ({ flag, former: [`experimental-${flag}`] })
 const withConfigKey = (flag: string, key: string) => ({ flag, keys: [key] })
 const configKeyOnly = (flag: string) => ({ flag, isKeyOnly: true })
@@ -93,7 +96,7 @@ export const unsupportedSettings: readonly UnsupportedSetting[] = [
     booleanFlag('debug'),
   ]),
 
-  // Of several members that look for each other in vain, each would begin a cluster of its own.
+  // Without discovery the members would not find each other, and each would start its own cluster.
   ...rejectedGroup('each member would start its own cluster', [
     'discovery',
     'discovery-proxy',

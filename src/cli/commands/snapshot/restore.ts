@@ -1,5 +1,5 @@
-// snapshot restore: makes the data directory of a new member from a snapshot file, without a
-// server. `tsctl server` or a real etcd starts from it.
+// `tsctl snapshot restore` creates the data directory of a new member from a snapshot file, without
+// contacting a server. Both `tsctl server` and etcd can start from the result.
 import path from 'node:path'
 import { parseS3Location } from '../../../data/s3/location.js'
 import { createEtcdutlLog } from '../../../data/snapshot/etcdutl-log.js'
@@ -78,7 +78,8 @@ export const restoreCommand = defineCommand({
       initialCluster,
       initialClusterToken,
       initialAdvertisePeerUrls,
-      // A sum that no revision can be is refused when the last revision of the file is known.
+      // A bump that would overflow the revision is rejected later, once the snapshot's last
+      // revision is known.
       skipHashCheck,
       markCompacted,
       bumpRevision: Number(flags.bumpRevision),
@@ -88,7 +89,7 @@ export const restoreCommand = defineCommand({
     return { file, restore }
   },
   async run(ctx, { file, restore }) {
-    // Ctrl-C removes what was made so far.
+    // Ctrl-C removes the partly restored directory.
     ctx.catchInterrupts()
     const { files, signal } = ctx
     const log = createEtcdutlLog(ctx)
@@ -116,10 +117,16 @@ export const restoreCommand = defineCommand({
   },
 })
 
-/** etcd maps the file into memory; here it is read and the flag only accepted. */
+/**
+ * The default of --initial-memory-map-size. etcd memory-maps the file, but tsctl reads it, so the
+ * flag is ignored.
+ */
 const memoryMapBytes = 10n * 1024n ** 3n
 
-/** A moment of a backup becomes a file first, beside the directory that is made of it. */
+/**
+ * Calls `work` with a snapshot file. If `file` names a point in time of a backup, that is first
+ * saved as a temporary file next to the data directory.
+ */
 async function withSnapshotFile<T>(
   ctx: CommandContext,
   { file, restore: { dataDir, name } }: RestoreCommandOptions,
@@ -131,7 +138,7 @@ async function withSnapshotFile<T>(
   const backupSpec = await parseBackupSpec(file, ctx)
   const target = path.resolve(dataDir || `${name}.etcd`)
   const existingEntries = await ctx.files.list(target).catch(() => [])
-  // A directory that is taken is refused before anything is written.
+  // The restore will reject a non-empty data directory, so do not write a temporary file first.
   if (existingEntries.length > 0) return work(file)
   if (backupSpec === undefined) return withObjectKeptOpen(ctx, file, work)
   const tempFile = `${target}.snapshot`
@@ -145,7 +152,10 @@ async function withSnapshotFile<T>(
   }
 }
 
-/** It is checked first, and read then. Only an object that nobody has open is fetched again. */
+/**
+ * Keeps an S3 object open during `work`, so that it is downloaded only once. The restore opens it
+ * twice (to check it and to read it), and an object is downloaded again unless it is still open.
+ */
 async function withObjectKeptOpen<T>(
   { files }: CommandContext,
   file: string,
@@ -156,7 +166,10 @@ async function withObjectKeptOpen<T>(
   return work(file).finally(() => handle.close())
 }
 
-/** With the flags in which the member differs from what a server is by default. */
+/**
+ * Returns the command that starts the restored member, with only the flags that differ from the
+ * defaults.
+ */
 function formatStartCommand(restore: RestoreOptions, dataDir: string): string {
   const { name, walDir, initialAdvertisePeerUrls: urls } = restore
   const hasCustomUrls = urls !== restoreDefaults.initialAdvertisePeerUrls

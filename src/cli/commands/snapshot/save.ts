@@ -1,7 +1,7 @@
-// snapshot save: stores the server's database as a file, here or in a bucket, or writes it to
-// standard output for `-`; with --from what a backup had at a moment.
-// The stream, the check of its digest and the file are the business of others; here the words are
-// checked and a person is kept informed.
+// `tsctl snapshot save` stores a snapshot of the server's database in a local file or an S3 bucket,
+// or writes it to standard output (`-`). With --from, it builds the snapshot from another source,
+// such as a point in time of a backup. This module validates the arguments and shows progress;
+// `saveSnapshot` receives the stream, verifies its digest and writes the file.
 import path from 'node:path'
 import { ConnectionError } from '../../../connection/errors.js'
 import type { SourceSpec } from '../../../data/keyspace/source-spec.js'
@@ -24,7 +24,7 @@ import { parseObjectLocation, uploadViaTempFile, withUpload } from './upload.js'
 
 export interface SaveOptions {
   file: string
-  /** Instead of a server. */
+  /** The source to save instead of the server's database. */
   from?: SourceSpec | undefined
 }
 
@@ -55,12 +55,13 @@ export const saveCommand = defineCommand({
       const detail = `not multiple [${endpoints.join(' ')}]`
       throw saveError(`snapshot must be requested to one selected node, ${detail}`)
     }
-    // Ctrl-C ends the stream, and with it what there is of the file.
+    // Ctrl-C cancels the stream and removes the partial file.
     ctx.catchInterrupts()
     const result = await save(ctx, file).catch(async (error: Error) => {
-      await ctx.write('') // Fails where standard output has, which ends the command like Ctrl-C.
+      // This throws if standard output has failed, which aborts the command just like Ctrl-C.
+      await ctx.write('') 
       if (ctx.signal.aborted) throw saveError('interrupted, nothing was saved', error)
-      // Bad TLS files, formats and domains are words that make no sense, here as everywhere.
+      // Invalid TLS files, formats and domains keep their own errors, as in every other command.
       const isConnectionFailure = error instanceof ConnectionError && error.exitCode === 2
       if (isFatal(error) && !isConnectionFailure) throw error
       throw saveError(streamErrorMessage(error), error)
@@ -72,12 +73,12 @@ export const saveCommand = defineCommand({
   },
 })
 
-/** Before all of the data has come for nothing. */
+/** Rejects an unusable target path before any data is downloaded. */
 async function checkTargetPath({ files }: CommandContext, file: string): Promise<void> {
   const stats = await files.stat(file).catch(() => undefined)
   if (stats === undefined || stats.isFile) return
   if (stats.isDirectory) {
-    // etcdctl's words, for scripts.
+    // This is etcdctl's message, which scripts may match.
     const reason = `rename ${file}.part ${file}: file exists`
     const error = saveError(`could not rename ${file}.part to ${file} (${reason})`)
     const name = path.join(file, 'snapshot.db')
@@ -87,7 +88,7 @@ async function checkTargetPath({ files }: CommandContext, file: string): Promise
   throw saveError(`${file} is no file, and one would take its place; ${hint}`)
 }
 
-/** Writes to standard output instead of a file of this name. */
+/** The file name that means standard output. */
 const standardOutput = '-'
 
 export function saveOptions(args: readonly string[], from?: SourceSpec): SaveOptions {
@@ -101,13 +102,16 @@ export function saveOptions(args: readonly string[], from?: SourceSpec): SaveOpt
   throw new UsageError('--from needs the name of a file to write')
 }
 
-/** Go's client does not look for etcd's own texts in what ends this stream, and says all of it. */
+/**
+ * Returns the full gRPC message. Go's client does not convert errors on this stream to etcd's short
+ * error texts.
+ */
 function streamErrorMessage(error: Error): string {
   const { cause } = error
   return error instanceof EtcdError && cause instanceof Error ? cause.message : error.message
 }
 
-/** Whatever goes wrong has the same exit code. */
+/** Every failure of `snapshot save` exits with code 5. */
 const saveError = (message: string, cause?: unknown): CommandError =>
   new CommandError(message, { exitCode: 5, cause })
 
@@ -117,7 +121,8 @@ async function save(ctx: CommandContext, file: string) {
   const connection = await ctx.connect()
   const s3Location = parseObjectLocation(file)
   const isFile = s3Location === undefined && file !== standardOutput
-  // A file takes a copy of each piece; others keep it for a while.
+  // A file write copies each chunk, so the chunk's buffer can be reused. The other targets hold on
+  // to chunks for a while.
   const chunks = connection.snapshot({ signal: ctx.signal, ...timeout, isLent: isFile })
   return withSpinner(ctx, 'Saving a snapshot', (showProgress) => {
     const progress = ({ receivedBytes, remainingBytes }: SaveProgress): void =>

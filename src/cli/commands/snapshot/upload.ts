@@ -1,18 +1,26 @@
-// upload.ts: a snapshot that goes to a bucket instead of a file. The object is there when all of it
-// has arrived and was found right, and not before; until then an older one of that name stays.
+// This module saves a snapshot to an S3 bucket instead of a local file. The object appears only
+// after the whole snapshot has been received and verified. Until then, an existing object of the
+// same name is left unchanged.
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { parseS3Location, type S3Location } from '../../../data/s3/location.js'
 import type { SnapshotTarget } from '../../../data/snapshot/save.js'
 import { type CommandContext, CommandError, UsageError } from '../../framework/command.js'
 
-/** Throws UsageError for what can name no object. */
+/**
+ * Returns the location that an `s3://` URL names, or undefined for a local path.
+ * @throws UsageError if the URL has no object name
+ */
 export function parseObjectLocation(file: string): S3Location | undefined {
   const location = parseS3Location(file)
   if (location === undefined || (location.name !== '' && !file.endsWith('/'))) return location
   throw new UsageError(`${file} needs a name for the snapshot: s3://BUCKET/NAME`)
 }
 
+/**
+ * Uploads the data that `work` writes. The upload completes if `work` succeeds and is aborted
+ * otherwise.
+ */
 export async function withUpload<T>(
   ctx: CommandContext,
   location: S3Location,
@@ -20,7 +28,8 @@ export async function withUpload<T>(
 ): Promise<T> {
   const bucket = await ctx.bucket(location.bucket, location.endpoint)
   const { name } = location
-  // The object would hide the backup. Whoever may only write cannot look.
+  // An object with the same name as a folder would hide the backup in that folder. Write-only
+  // credentials cannot list, so they skip this check.
   const children = await bucket.list(`${name}/`).catch(ignoreAccessDenied)
   if (children.length > 0) {
     const problem = `${bucket.name}/${name} is a folder, with ${children[0]?.name} in it`
@@ -32,7 +41,7 @@ export async function withUpload<T>(
     await upload.finish()
     return result
   } catch (error) {
-    // What was wrong first counts.
+    // Report the original error, not a failure of the cleanup.
     await upload.abort().catch(() => undefined)
     throw error
   }
@@ -45,7 +54,10 @@ function ignoreAccessDenied(error: { code?: string }): [] {
 
 const chunkSizeBytes = 8 * 1024 * 1024
 
-/** For what has to be a file first. `make` writes it. */
+/**
+ * Uploads a snapshot that must be built as a local file first. `writeFile` writes that temporary
+ * file.
+ */
 export async function uploadViaTempFile<T>(
   ctx: CommandContext,
   location: S3Location,

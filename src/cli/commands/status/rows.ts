@@ -1,4 +1,5 @@
-// rows.ts: what `status` says about each member: the columns of every format.
+// This module defines the rows and columns that `tsctl status` prints in every output format, one
+// row per member.
 
 import {
   alarmsOf,
@@ -12,11 +13,15 @@ import { hexId, humanSize } from '../../output/numbers.js'
 import { parseInteger } from '../../output/value.js'
 
 export interface StatusRow extends MemberView {
-  /** Entries of the log that the member has yet to apply; undefined when it gave no answer. */
+  /**
+   * The number of Raft log entries that the member has not applied yet, or undefined if it did not
+   * respond.
+   */
   raftLag: number | undefined
   alarms: readonly string[]
 }
 
+/** Returns one row per member, sorted by name, with its Raft lag and alarms. */
 export function buildStatusRows(reports: readonly MemberView[]): readonly StatusRow[] {
   const raftIndexOf = ({ result }: MemberView): number => Number(result?.status.raftIndex ?? 0)
   const leader = reports.find(isLeader)
@@ -25,7 +30,8 @@ export function buildStatusRows(reports: readonly MemberView[]): readonly Status
   const sortedReports = reports.toSorted((a, b) => (nameOf(a) < nameOf(b) ? -1 : 1))
   return sortedReports.map((report) => {
     const appliedIndex = report.result?.status.raftAppliedIndex
-    // The answers are not of the same moment: a follower may have been asked a little later.
+    // The responses are not simultaneous: a follower that was queried later can appear to be ahead
+    // of the leader.
     const raftLag =
       appliedIndex === undefined ? undefined : Math.max(0, latestIndex - Number(appliedIndex))
     return { ...report, raftLag, alarms: alarmsOf(report.member, reports) }
@@ -35,7 +41,7 @@ export function buildStatusRows(reports: readonly MemberView[]): readonly Status
 function roleOf(row: StatusRow): string | undefined {
   if (row.member.isLearner) return 'learner'
   if (row.result === undefined) return undefined
-  // Behind a proxy it is not told whose answer it is.
+  // Behind a proxy, there is no way to know which member responded.
   if (hasNoId(row.member) && row.result.status.leader !== '0') return undefined
   return isLeader(row) ? 'leader' : 'follower'
 }
@@ -61,11 +67,13 @@ function sizeColumn(
   }
 }
 
-/** Servers tell their quota from 3.6 on, and then always. */
+/**
+ * Returns the database quota. Servers always report it from etcd 3.6 on; older ones report none.
+ */
 const quotaOf = ({ result }: StatusRow): string | undefined =>
   result?.status.dbSizeQuota === '0' ? undefined : result?.status.dbSizeQuota
 
-/** A member that has never started has no name yet. */
+/** Returns the member's name, or its ID if it has never started and so has no name yet. */
 const nameOf = ({ member: { name, ID } }: MemberView): string => name || hexId(ID)
 
 export const statusColumns: readonly Column<StatusRow>[] = [

@@ -1,10 +1,10 @@
-// compare.ts: one compare of a transaction, as it is typed:
+// This module parses one comparison of `tsctl txn`:
 //
 //   TARGET("KEY") OP "VALUE"          val("a b") = "1"      mod(`k`) > "7"
 //
-// Targets: ver, version, c, create, m, mod, val, value, lease. Operators: = != > <. Key and value
-// are Go's quoted strings, numbers too; a lease is hexadecimal, as everywhere on the command line.
-// What stands behind the value counts for nothing.
+// The targets are ver, version, c, create, m, mod, val, value and lease. The operators are =, !=, >
+// and <. The key and the value are Go string literals, even if the value is a number. A lease ID is
+// hexadecimal, as everywhere on the command line. Any text after the value is ignored.
 import type { Compare, DeepPartial } from '../../../protocol/etcd/gen/rpc.js'
 import {
   argToBytes,
@@ -16,7 +16,10 @@ import {
 import { parseDecimalInt64, ValueError } from '../../framework/flag-values.js'
 import { SyntaxProblem, unquoteGoString } from '../../framework/input-lines.js'
 
-/** Throws a CommandError of exit code 3, with etcdctl's words. */
+/**
+ * Parses one comparison.
+ * @throws CommandError with exit code 3 and etcdctl's message
+ */
 export function parseCompare(line: string): DeepPartial<Compare> {
   const parenIndex = line.indexOf('(')
   if (parenIndex < 0) throw malformedError(line)
@@ -91,7 +94,10 @@ function parseTargetValue(
   }
 }
 
-/** Go's white space, as part of a pattern; that of trim() is not quite the same. */
+/**
+ * A regular expression character class for Go's whitespace, which differs slightly from that of
+ * `trim()`.
+ */
 export const goWhitespaceClass =
   '[\\t\\n\\v\\f\\r \\u0085\\u00a0\\u1680\\u2000-\\u200a\\u2028\\u2029\\u202f\\u205f\\u3000]'
 const stringLiteralPattern = '"(?:[^"\\\\]|\\\\.)*"|`[^`]*`'
@@ -102,7 +108,10 @@ const operatorPattern = new RegExp(
 )
 const valuePattern = new RegExp(`^${goWhitespaceClass}+(${stringLiteralPattern})`, 'su')
 
-/** The parts as far as the text has the form; where it ends to, the rest is undefined. */
+/**
+ * Splits the text after the opening parenthesis into key, operator and value. The parts from the
+ * first syntax error on are undefined.
+ */
 function scanComparison(text: string) {
   const [keyPart = '', keyLiteral] = keyPattern.exec(text) ?? []
   const key = tryUnquote(keyLiteral)

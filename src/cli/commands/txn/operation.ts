@@ -1,5 +1,5 @@
-// operation.ts: one operation of a transaction: a line that looks like a command line of put,
-// get or del and follows the same rules, down to the exit codes. Global flags are not part of it.
+// This module parses one operation of `tsctl txn`. An operation is a line with the same syntax,
+// validation and exit codes as the `put`, `get` or `del` command, but without global flags.
 import type { DeepPartial, RequestOp } from '../../../protocol/etcd/gen/rpc.js'
 import {
   argToBytes,
@@ -22,11 +22,14 @@ import { missingValueMessage, type PutFlags, putCommand, putOptions, putRequest 
 type Operation = DeepPartial<RequestOp>
 
 interface OperationContext extends Pick<CommandContext, 'warn' | 'clock'> {
-  /** Told what the line loses. */
+  /** Called with a warning when part of the line is ignored or probably mistyped. */
   onWarning?(text: string): void
 }
 
-/** Throws etcdctl's errors for the line. A range that may be deleted by mistake takes its time. */
+/**
+ * Parses one operation and throws etcdctl's errors if it is invalid. Like `del`, it pauses before
+ * accepting a range deletion that may be a mistake.
+ */
 export async function parseOperation(ctx: OperationContext, line: string): Promise<Operation> {
   const [commandName = '', ...rest] = tokenizeLine(line)
   if (rest.length === 0) throw invalidInputError(`invalid txn compare request: ${line}`)
@@ -46,7 +49,7 @@ export async function parseOperation(ctx: OperationContext, line: string): Promi
   }
 }
 
-/** Flags that make no sense in a transaction; etcdctl has none of them. */
+/** The flags that work only outside a transaction. etcdctl has none of them. */
 const standaloneOnlyFlags: ReadonlySet<string> = new Set([
   'snapshot',
   'decode',
@@ -87,7 +90,8 @@ function kind<Flags>(
     ctx: OperationContext,
   ) => ReturnType<OperationKind['operation']>,
 ): OperationKind {
-  // The parser fills exactly the options that the command declares, each by its declared type.
+  // The cast is safe: the parser sets exactly the flags that the command declares, with their
+  // declared types.
   return { command, operation: (flags, args, ctx) => operation(flags as Flags, args, ctx) }
 }
 
@@ -97,7 +101,7 @@ const operationKinds: Readonly<Record<string, OperationKind>> = {
   }),
   put: kind(putCommand, (flags: PutFlags, args) => {
     const options = putOptions(flags, args)
-    // Standard input is where this line comes from: there is no value to be read from it.
+    // The value cannot come from standard input, because the transaction itself is read from there.
     if (options.value === undefined && !options.ignoreValue)
       throw new UsageError(missingValueMessage)
     return { request_put: putRequest(options, argToBytes(options.value ?? '')) }
@@ -109,7 +113,7 @@ const operationKinds: Readonly<Record<string, OperationKind>> = {
   }),
 }
 
-/** By the whole word or its beginning. */
+/** Finds an operation by its name or by a prefix of its name. */
 function findOperationKind(commandName: string): OperationKind | undefined {
   const name = Object.keys(operationKinds).find(
     (candidate) => commandName !== '' && candidate.startsWith(commandName),
@@ -117,14 +121,20 @@ function findOperationKind(commandName: string): OperationKind | undefined {
   return name === undefined ? undefined : operationKinds[name]
 }
 
-/** Quotes that word processors and chat programs put in the place of plain ones. */
+/**
+ * Matches the typographic quotes that word processors and chat programs substitute for ASCII
+ * quotes.
+ */
 const typographicQuotePattern = /[\u2018-\u201f\u00ab\u00bb\u2039\u203a]/u
 
 const typographicQuotesWarning = 'typographic quotes do not quote; use "'
 
 const quotedTextPattern = /"(?:[^"\\]|\\.)*"|`[^`]*`/gsu
 
-/** Of a comparison: behind its value the line may say anything. */
+/**
+ * Returns a warning if a comparison has typographic quotes or text after its value, which is
+ * ignored.
+ */
 export function compareWarning(line: string): string | undefined {
   const [, value] = line.matchAll(quotedTextPattern)
   if (value === undefined)
@@ -133,7 +143,10 @@ export function compareWarning(line: string): string | undefined {
   return rest === '' ? undefined : `a line has one comparison; this is ignored: ${rest}`
 }
 
-/** Of get, put or del, whose operands are `args`. */
+/**
+ * Returns a warning if an operation has an unclosed quote, typographic quotes or ignored arguments.
+ * `args` are its positional arguments.
+ */
 export function operationWarning(line: string, args: readonly string[]): string | undefined {
   if (/["']/.test(stripTokens(line))) return 'a quote is not closed, and is ignored'
   if (typographicQuotePattern.test(line.replace(quotedTextPattern, '')))

@@ -1,13 +1,16 @@
-// browser.ts: opens an address in the browser of the machine, where somebody sits in front of one.
+// This module opens a URL in the default browser, if the machine has a graphical session.
 import { spawn } from 'node:child_process'
 import type { Environment } from '../../framework/command.js'
 
-/** What opens an address as a click would; undefined: there is no screen. */
+/**
+ * Returns the command that opens a URL in the default browser, or undefined if there is no local
+ * display.
+ */
 export function browserCommand(
   platform: NodeJS.Platform,
   env: Environment,
 ): readonly [file: string, ...args: string[]] | undefined {
-  // Over ssh the browser would open on the other machine.
+  // Over SSH, the browser would open on the remote machine.
   if (env.SSH_CONNECTION !== undefined) return undefined
   if (platform === 'darwin') return ['open']
   if (platform === 'win32') return ['rundll32', 'url.dll,FileProtocolHandler']
@@ -19,7 +22,7 @@ export function openBrowser(url: string, env: Environment): void {
   const [file, ...args] = browserCommand(process.platform, env) ?? []
   if (file === undefined) return
   const child = spawn(file, [...args, url], { stdio: 'ignore', detached: true })
-  // The address is printed: whoever has no such program opens it by hand.
+  // Ignore a missing program: the URL is also printed, so the user can open it manually.
   child.on('error', () => undefined)
   child.unref()
 }

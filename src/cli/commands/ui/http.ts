@@ -1,13 +1,14 @@
-// http.ts: serves the page and answers its questions, on 127.0.0.1 alone.
+// This module is the HTTP server of the web UI. It listens on 127.0.0.1 only.
 //
-//     GET  /  /page.js                the page itself, which holds no data
-//     POST /ask/NAME                  a question of screen/protocol.ts and its answer, as JSON
-//     POST /stream/NAME               one with many answers, a line of JSON each
-//     POST /ask/NAME?of=SOURCE        the same about another source: see screen/desks.ts
+//     GET  /  /page.js                the application itself, which contains no data
+//     POST /ask/NAME                  calls the method NAME; request and response are JSON
+//     POST /stream/NAME               calls a streaming method; each result is a line of JSON
+//     POST /ask/NAME?of=SOURCE        calls the method on another source (cluster or file)
 //
-// Every website that is open in the same browser can send requests here. So questions need a token
-// that only the printed address has, in a header that no other site can set; and a name that leads
-// to this machine from outside (DNS rebinding) is refused by its Host.
+// Any website open in the same browser can send requests to this server. Method calls therefore
+// need a token that appears only in the printed URL and is sent in a header that other sites cannot
+// set. The Host header is checked to reject an external name that resolves to this machine (DNS
+// rebinding).
 import { timingSafeEqual } from 'node:crypto'
 import { setMaxListeners } from 'node:events'
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
@@ -19,7 +20,7 @@ import type { SourceSession } from '../../ui/model/source-session.js'
 import type { WebAssets } from '../../ui/web/assets.js'
 
 export interface WebUiServer {
-  /** With the token, for the browser. */
+  /** The URL to open in the browser, including the token. */
   readonly url: string
   close(): Promise<void>
 }
@@ -27,18 +28,24 @@ export interface WebUiServer {
 export interface WebUiOptions {
   readonly sessions: Pick<SessionPool, 'get'>
   readonly page: WebAssets
-  /** 0: a free one. */
+  /** The port to listen on, or 0 for any free port. */
   readonly port: number
 }
 
-/** A value of 1.5 MiB, which is what etcd takes, in JSON that escapes a good part of it. */
+/** The request size limit. It fits etcd's largest value (1.5 MiB) even with heavy JSON escaping. */
 const requestBytesMax = 8 * 1024 * 1024
-/** Of all open pages together: each listens to one, and searches with another. */
+/**
+ * The limits on concurrent requests across all open tabs. Each tab uses one stream for updates and
+ * another for searches.
+ */
 const inFlightMax = { ask: 64, stream: 32 } as const
-/** Between lines of a stream, so that whoever is gone is noticed. */
+/** The interval between heartbeat lines on a stream, which reveal a disconnected client. */
 const heartbeatIntervalMs = 15_000
 
-/** Everything comes from here, and nothing of it is markup that users have written. */
+/**
+ * The Content Security Policy. All resources come from this server, and none of them is
+ * user-supplied markup.
+ */
 const contentSecurityPolicy =
   "default-src 'none'; script-src 'self'; style-src 'self'; img-src data:; connect-src 'self'; " +
   "base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
@@ -51,7 +58,7 @@ const headers = {
   'cache-control': 'no-store',
 }
 
-/** A request that is not answered. */
+/** A rejected request, with its HTTP status code. */
 class Refusal extends Error {
   override readonly name = 'Refusal'
   readonly status: number
@@ -69,13 +76,14 @@ interface MethodCall {
   readonly response: ServerResponse
 }
 
+/** Starts the HTTP server of the web UI with a new access token. */
 export async function serveWebUi(
   { random, clock }: Pick<CommandContext, 'random' | 'clock'>,
   { sessions, page, port }: WebUiOptions,
 ): Promise<WebUiServer> {
   const token = random.bytes(18).toString('base64url')
   const shutdown = new AbortController()
-  // Every stream listens.
+  // Every open stream adds a listener to this signal.
   setMaxListeners(0, shutdown.signal)
   const inFlight = { ask: 0, stream: 0 }
 
@@ -117,7 +125,7 @@ export async function serveWebUi(
 }
 
 function sendError(request: IncomingMessage, response: ServerResponse, error: unknown): void {
-  // What is left of a question is of no interest; the connection ends with the answer.
+  // Discard the rest of the request body. The connection closes after the response.
   request.resume()
   if (response.headersSent) {
     response.destroy()
@@ -128,10 +136,12 @@ function sendError(request: IncomingMessage, response: ServerResponse, error: un
   response.writeHead(status, { ...headers, ...type }).end(errorJson(error))
 }
 
-/** A question that cannot be answered as things stand is no fault of the tool. */
+/**
+ * Maps an error to an HTTP status. An expected failure of a method is not an internal server error.
+ */
 function httpStatusOf(error: unknown): number {
   if (!(error instanceof ScreenError)) return 500
-  // With this one the page asks again.
+  // The web UI retries after a 502.
   return error.isTransient ? 502 : 409
 }
 
@@ -185,7 +195,7 @@ const waitForDrain = (response: ServerResponse): Promise<void> =>
     response.once('close', resolve)
   })
 
-/** What a question needs is checked by whoever answers it. */
+/** Looks up a method by name. Each method validates its own parameters. */
 function findMethod<T>(methods: object, name: string): T {
   const method: unknown = Object.hasOwn(methods, name) ? Reflect.get(methods, name) : undefined
   if (method === undefined) throw new Refusal(404, `there is no question ${name}`)
@@ -203,7 +213,7 @@ function listen(server: Server, port: number): Promise<void> {
   })
 }
 
-/** Any port of this machine: `ssh -L` may have given it another one. */
+/** Matches a loopback host with any port, because `ssh -L` may forward from a different one. */
 const loopbackHostPattern = /^(127\.0\.0\.1|localhost|\[::1\])(:\d{1,5})?$/
 
 function checkHostAndOrigin({ headers: { host = '', origin } }: IncomingMessage): void {
@@ -243,7 +253,7 @@ async function readJsonBody(request: IncomingMessage): Promise<unknown> {
     const params: unknown = JSON.parse(Buffer.concat(chunks).toString() || '{}')
     if (typeof params === 'object' && params !== null) return params
   } catch {
-    // Said below.
+    // The error is thrown below.
   }
   throw new Refusal(400, 'the question is not a JSON object')
 }

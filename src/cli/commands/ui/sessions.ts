@@ -1,5 +1,5 @@
-// desk.ts: what every screen of tsctl asks, with the parts that only commands know: how the members
-// are, and what is wrong with them.
+// This module opens the sessions that serve data to the terminal UI and the web UI. It supplies the
+// parts that depend on commands: member health from `status` and diagnostics from `doctor`.
 
 import { assessHealth } from '../../../connection/diagnosis/cluster-health.js'
 import type { MemberView } from '../../../connection/diagnosis/cluster-view.js'
@@ -14,7 +14,7 @@ import type { MemberHealth } from '../../ui/model/protocol.js'
 import { createSessionPool, type SessionPool } from '../../ui/model/session-pool.js'
 import { buildStatusRows, type StatusRow, statusColumns } from '../status/rows.js'
 
-/** The value of --from, and how it was typed. */
+/** The parsed value of --from and its original text. */
 export interface FromFlag {
   readonly spec: SourceSpec
   readonly text: string
@@ -22,11 +22,12 @@ export interface FromFlag {
 
 export interface SessionOptions {
   readonly from: FromFlag | undefined
-  /** A key or a prefix to begin with; empty: all keys. */
+  /** The key or prefix to show first. Empty for all keys. */
   readonly path: string
   readonly canWrite: boolean
 }
 
+/** Opens the sessions through which a UI reads the cluster, or the source named by --from. */
 export async function openSessions(
   ctx: CommandContext,
   options: SessionOptions,
@@ -46,7 +47,7 @@ export async function openSessions(
   })
 }
 
-/** Which cluster or file, and at which moment. */
+/** Resolves --from to a cluster or a file, and to a revision or time within it. */
 async function resolveStartingPoint(ctx: CommandContext, from: SourceSpec | undefined) {
   const spec = await resolveContextName(ctx, from)
   if (spec === undefined) return { ctx, file: undefined, at: undefined }
@@ -60,19 +61,22 @@ async function resolveStartingPoint(ctx: CommandContext, from: SourceSpec | unde
       at,
     }
   }
-  // A file that is called like this, `@` included, is meant first.
+  // A file whose name really contains the `@` takes precedence.
   const literalPath = `${location.path}@${at}`
   const isLiteralPath = at !== undefined && (await ctx.files.exists(literalPath))
   const file = isLiteralPath ? { ...location, path: literalPath } : location
-  // What is not there is no screen.
+  // Fail before the UI starts if the source cannot be opened.
   await (await openCommandSource(ctx, isLiteralPath ? file : spec)).close()
   return { ctx, file, at: isLiteralPath ? undefined : at }
 }
 
-/** Of each member. A screen that waits shows the last answer. */
+/** The timeout for each member's status. The UI shows the previous result while it waits. */
 const statusTimeoutMs = 1500
 
-/** Remembers the members, for when none is there to tell. */
+/**
+ * Returns a function that polls the cluster's health. It remembers the member list for use when no
+ * member responds.
+ */
 function createHealthPoller(ctx: CommandContext): () => Promise<HealthPoll> {
   let previousReports: readonly MemberView[] | undefined
   return async () => {
@@ -87,7 +91,11 @@ function createHealthPoller(ctx: CommandContext): () => Promise<HealthPoll> {
   }
 }
 
-/** A busy member is late once in a while. One that is late twice has not answered for seconds. */
+/**
+ * Summarizes the cluster's health for the UI. A busy member occasionally times out, so after one
+ * timeout its previous status is kept. A member that times out twice in a row has not responded for
+ * seconds.
+ */
 export function summarizeHealth(
   currentReports: readonly MemberView[],
   previousReports: readonly MemberView[] = [],
@@ -113,7 +121,7 @@ export function summarizeHealth(
   }
 }
 
-/** What `status` says of it, as values. */
+/** Converts a row of `tsctl status` to the values that the UI shows for a member. */
 function toUiMember(row: StatusRow): MemberHealth {
   const columnValue = (name: string) =>
     statusColumns.find((column) => column.name === name)?.value(row)

@@ -1,6 +1,7 @@
-// offline-passwd.ts: user passwd NAME --data-dir DIR: for when nobody knows root's password. Users
-// are the same on all members, and only this one hears of the change; so the last step is to change
-// it once more through this member, as anybody does, which all of them hear of.
+// `tsctl user passwd NAME --data-dir DIR` resets a password in the data directory of a stopped
+// member, for example when the root password is lost. The change is not replicated, but all members
+// must have the same users. The last step is therefore to change the password again through this
+// member in the normal way, which updates all members.
 
 import { setPassword } from '../../../data/snapshot/set-password.js'
 import type { CommandContext } from '../../framework/command.js'
@@ -14,6 +15,7 @@ export interface OfflinePasswordChange {
   walDir: string | undefined
 }
 
+/** Sets the password in the stopped member's data and prints the remaining steps. */
 export async function changePasswordOffline(
   ctx: CommandContext,
   change: OfflinePasswordChange,

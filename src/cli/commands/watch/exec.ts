@@ -1,13 +1,17 @@
-// exec.ts: the command that `watch … -- command` runs for each event, one after the other.
-// It sees the event in its environment and writes where we write. It reads nothing, as under
-// etcdctl, except with -w jsonl: then its standard input is the event, as the line that is printed.
+// This module runs the command of `tsctl watch … -- command` once per event, sequentially. The
+// command receives the event in environment variables and inherits standard output and standard
+// error. As in etcdctl, it gets no standard input, except with `-w jsonl`, where it receives the
+// event's JSON line.
 import { type Event, Event_EventType } from '../../../protocol/etcd/gen/kv.js'
 import { WatchResponse } from '../../../protocol/etcd/gen/rpc.js'
 import { quoteGoString, quoteGoStringList } from '../../../protocol/etcd/quote.js'
 import { describeChildFailure, startChild } from '../../framework/child-process.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
 
-/** Throws a CommandError, its text already said, when the command fails. */
+/**
+ * Runs `command` for each event. If it fails, prints the reason and throws a `CommandError` without
+ * a message.
+ */
 export async function runForEvents(
   ctx: CommandContext,
   command: readonly string[],
@@ -35,7 +39,10 @@ async function loadEventFormatter(): Promise<(event: Event) => Uint8Array> {
   }
 }
 
-/** The quotes are part of the values: keys may hold anything. */
+/**
+ * Returns the ETCD_WATCH_* variables. The values include quotes, because keys can contain arbitrary
+ * bytes.
+ */
 function eventVariables(revision: string, { type, kv }: Event): Record<string, string> {
   return {
     ETCD_WATCH_REVISION: revision,

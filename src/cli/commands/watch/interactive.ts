@@ -1,6 +1,7 @@
-// interactive.ts: `watch -i`. Each line of standard input starts one more watch or asks for
-// a progress report; all watches share the connection and print as their events come. The input
-// has no proper end: etcdctl takes it for an error, and so do scripts that were written for it.
+// This module implements `tsctl watch -i`. Each line of standard input starts another watch or
+// requests a progress notification. All watches share one connection and print events as they
+// arrive. The end of the input is an error, as in etcdctl, because scripts written for etcdctl
+// expect that.
 
 import type { Watch } from '../../../connection/connect.js'
 import { type CommandContext, CommandError, UsageError } from '../../framework/command.js'
@@ -28,14 +29,17 @@ export async function runInteractiveWatch(ctx: CommandContext, environment: Watc
   const signal = AbortSignal.any([ctx.signal, sessionEnd.signal])
   const watches = new Set<Watch>()
   const watchTasks: Promise<void>[] = []
-  // A command that fails for an event ends the session, whatever else is going on.
+  // If the command for any event fails, the whole session ends immediately.
   let fail: (reason: unknown) => void = () => {}
   const failed = new Promise<never>((_resolve, reject) => {
     fail = reject
   })
   failed.catch(() => {})
 
-  /** Resolves when the server has answered: until then a line `progress` would have no meaning. */
+  /**
+   * Starts a watch and resolves on its first response. A `progress` line would have no effect
+   * before that.
+   */
   const startWatch = ({ create, command }: WatchOptions): Promise<void> => {
     const watch = connection.watch(create, { signal })
     watches.add(watch)
@@ -75,7 +79,7 @@ export async function runInteractiveWatch(ctx: CommandContext, environment: Watc
 type InteractiveRequest =
   | { kind: 'watch'; watch: WatchOptions }
   | { kind: 'progress' }
-  /** The session goes on. */
+  /** An invalid line, which is reported without ending the session. */
   | { kind: 'problem'; text: string }
 
 interface ParseOptions {
@@ -103,7 +107,8 @@ function parseRequestLine(
   }
   try {
     const { values, positionals, positionalsBeforeSeparator } = parseCommandLine(rest, flags)
-    // The parser fills the options that watchWords declares, each by its declared type.
+    // The cast is safe: the parser sets the flags that `declareWatchFlags` declares, with their
+    // declared types.
     const mergedFlags = { ...defaults, ...(values as Partial<WatchFlags>) }
     const watch = watchOptions(
       mergedFlags,
@@ -113,7 +118,7 @@ function parseRequestLine(
     return { kind: 'watch', watch }
   } catch (error) {
     if (error instanceof WatchRangeError) return invalid(error.message)
-    // Without the usage text that a bad flag has on the command line.
+    // Rethrow without the usage text that accompanies an invalid flag on the command line.
     if (error instanceof ParseError) throw new UsageError(error.message)
     throw error
   }
@@ -128,7 +133,7 @@ function tokenizeLine(line: string): string[] {
   }
 }
 
-/** The items until the promise fails; then its error. */
+/** Yields `items` until `failure` rejects, then throws its error. */
 async function* untilFailure<T>(
   items: AsyncIterator<T>,
   failure: Promise<never>,

@@ -1,9 +1,10 @@
-// memory.ts: a watch that remembers: it begins with what is there (--initial), goes on behind what
-// was handled in an earlier run (--state), and ends by itself (--count, --timeout).
+// This module implements the watch options that track progress: starting with the existing keys
+// (--initial), resuming from a checkpoint saved by an earlier run (--state), and stopping
+// automatically (--count, --timeout).
 //
-// Whoever reads the answers asks for the next one when the last is handled: printed, and its
-// command has ended. Only then is its revision written down. A process that is killed in between
-// handles that one answer again, and never misses one.
+// The consumer requests the next response only after it has handled the previous one, that is,
+// printed it and run its command. The checkpoint is saved only then, so delivery is at least once:
+// a process that is killed in between handles that response again, but never misses one.
 
 import type { Connection, WatchCreate } from '../../../connection/connect.js'
 import { createClusterSource } from '../../../data/keyspace/cluster-source.js'
@@ -14,23 +15,31 @@ import type { KeyValueView } from '../../../protocol/etcd/key-value-view.js'
 import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
 
-/** An answer, and how far the watch is when so many of its events were handled. */
+/**
+ * A watch response, with a function that computes the checkpoint after some of its events have been
+ * handled.
+ */
 interface WatchStep {
   response: WatchResponse
-  /** Undefined: it does not say. */
+  /**
+   * Returns the checkpoint after the first `count` events, or undefined if the response does not
+   * advance it.
+   */
   checkpointAfter(count: number, previous: Checkpoint): Checkpoint | undefined
 }
 
+/** The options of `watch` that need progress tracking. */
 export interface ResumableWatchOptions {
   initial: boolean
-  /** The file with the last revision that was handled. */
+  /** The path of the file that stores the checkpoint. */
   state: string | undefined
   only: 'put' | 'delete' | undefined
-  /** End after so many events. */
+  /** The number of events after which the watch stops. */
   count: number | undefined
   timeoutMs: number | undefined
 }
 
+/** Yields watch responses, and saves the checkpoint after the consumer has handled each one. */
 export async function* resumableWatch(
   ctx: CommandContext,
   { connection, create }: { connection: Connection; create: WatchCreate },
@@ -75,7 +84,7 @@ export async function* resumableWatch(
 interface WatchParams {
   connection: Connection
   create: WatchCreate
-  /** In an earlier run. */
+  /** The checkpoint saved by an earlier run, if any. */
   checkpoint: Checkpoint | undefined
   signal: AbortSignal
 }
@@ -87,7 +96,8 @@ async function* watchSteps(
 ): AsyncGenerator<WatchStep, void, undefined> {
   const request: WatchCreate = {
     ...params.create,
-    // Without them a quiet watch would fall behind what the server has compacted.
+    // Progress notifications advance the checkpoint of an idle watch, which would otherwise fall
+    // behind the compaction revision.
     progress_notify: params.create.progress_notify === true || state !== undefined,
     ...(only !== undefined && { filters: [filters[only]] }),
   }
@@ -95,7 +105,8 @@ async function* watchSteps(
   if (checkpoint === undefined && !initial) {
     for await (const response of connection.watch(request, { signal })) {
       yield toStep(response)
-      // "Now" is the revision at which the watch was created: whatever comes later is an event.
+      // The first checkpoint is the revision at which the watch was created. Every later change
+      // arrives as an event.
       if (response.created) yield toStep(checkpointResponse(response.header?.revision))
     }
     return
@@ -130,14 +141,20 @@ async function* watchSteps(
   }
 }
 
-/** Why a watch cannot go on where it was. */
+/** The reason why a watch cannot resume from its checkpoint. */
 interface ResumeFailure {
   reason: string
-  /** Keys may have older values again: what was changed since is not all that is new. */
+  /**
+   * Whether the cluster was restored from a backup. Keys may then have older values again, so
+   * listing only recently modified keys is not enough.
+   */
   isRestored: boolean
 }
 
-/** Goes on behind what was handled. Returns why it cannot; undefined: the watch has ended. */
+/**
+ * Resumes the watch after the checkpoint. Returns the reason if that is impossible, or undefined
+ * when the watch ends.
+ */
 async function* resumeWatch(
   ctx: CommandContext,
   params: WatchParams & { checkpoint: Checkpoint },
@@ -164,7 +181,8 @@ async function* resumeWatch(
       .filter((event) => revisionOf(event) === startRevision)
     skipCount -= response.events.length > 0 ? skipCount : 0
     const events = response.events.slice(alreadyHandled.length)
-    // The answer's own revision may be ahead of events that are still to come.
+    // Do not use the header revision as the checkpoint here, because it may be ahead of events that
+    // are still to come.
     yield toStep(
       alreadyHandled.length > 0 && events.length === 0
         ? checkpointResponse(startRevision)
@@ -175,8 +193,8 @@ async function* resumeWatch(
 }
 
 /**
- * Each revision takes an entry of the log, so a revision above the log's index comes from a backup,
- * as after a restore with --bump-revision.
+ * Detects a restore. Every revision uses a Raft log entry, so a revision above the Raft index must
+ * come from a backup, as after a restore with --bump-revision.
  */
 async function wasRestored(
   ctx: CommandContext,
@@ -187,7 +205,10 @@ async function wasRestored(
   return BigInt(header?.revision ?? '0') > BigInt(raftIndex) + 1n
 }
 
-/** What is there, as puts, from a place in the list on. Returns the revision that it is of. */
+/**
+ * Yields the existing keys as put events, continuing from the checkpoint's position in the listing.
+ * Returns the revision of the listing.
+ */
 async function* listExistingKeys(
   ctx: CommandContext,
   params: WatchParams,
@@ -198,7 +219,7 @@ async function* listExistingKeys(
   const source = sourceAt(ctx, params, after === undefined ? undefined : Number(listingRevision))
   const startKey = after === undefined ? key : Buffer.concat([after, Buffer.of(0)])
   try {
-    // Settles the revision by keys that the user may read.
+    // Pin the source's revision with a request for keys that the user has permission to read.
     await source.counts([{ key, range_end: end }])
     const revision = await source.revision()
     const stepFor = (events: readonly Event[], isLast: boolean): WatchStep => ({
@@ -206,7 +227,7 @@ async function* listExistingKeys(
         watch_id: syntheticWatchIds.initial,
         events: [...events],
       }),
-      // They are not in the order of their revisions: the place is that of the key.
+      // The listing is in key order, not revision order, so the checkpoint records the last key.
       checkpointAfter(count) {
         const finalCheckpoint = { revision: BigInt(revision), extraEvents: 0 }
         const last = events[count - 1]?.kv?.key
@@ -217,7 +238,7 @@ async function* listExistingKeys(
       },
     })
     let pendingEvents: readonly Event[] = []
-    // Behind the only key there is nothing.
+    // A watch on a single key has nothing left to list once that key has been handled.
     const ranges =
       after !== undefined && end.length === 0 ? [] : [{ key: startKey, range_end: end }]
     for (const range of ranges) {
@@ -233,7 +254,7 @@ async function* listExistingKeys(
   } catch (error) {
     const { cause } = error as { cause?: unknown }
     const code = cause instanceof EtcdError ? cause.code : undefined
-    // After a restore the cluster may be behind the revision.
+    // After a restore, the cluster may be behind the checkpoint's revision.
     const isBehind = code === 'futureRevision'
     if (after === undefined || !(isBehind || code === 'compacted')) throw error
     const reason = isBehind ? 'does not exist any more' : 'was compacted'
@@ -282,7 +303,10 @@ const filters = {
   delete: WatchCreateRequest_FilterType.NOPUT,
 } as const
 
-/** Of answers that no server gives: what was there first, and how far everything is handled. */
+/**
+ * The watch IDs of synthetic responses: `initial` carries existing keys, and `reached` only
+ * advances the checkpoint.
+ */
 const syntheticWatchIds = { initial: '-2', reached: '-3' } as const
 
 const checkpointResponse = (revision = '0'): WatchResponse =>
@@ -290,7 +314,7 @@ const checkpointResponse = (revision = '0'): WatchResponse =>
 
 const revisionOf = ({ kv }: Event): string => kv?.mod_revision ?? '0'
 
-/** How far the watch is with the first `count` events of an answer of the server. */
+/** Returns the checkpoint after the first `count` events of a server response. */
 function checkpointAfterEvents(
   response: WatchResponse,
   count: number,
@@ -300,7 +324,7 @@ function checkpointAfterEvents(
   if (canceled) return undefined
   const last = events[count - 1]
   if (last === undefined) {
-    // The answer to a progress request (-1) may overtake events of old servers.
+    // On old servers, the response to a progress request (watch ID -1) can overtake events.
     const isUpToDate = !created && id !== '-1' && events.length === 0
     return isUpToDate && header !== undefined
       ? { revision: BigInt(header.revision), extraEvents: 0 }
@@ -317,26 +341,37 @@ function checkpointAfterEvents(
   return { revision: revision - 1n, extraEvents: earlierCount + sameRevisionEvents.length }
 }
 
-/** How far a watch is. */
+/** The position up to which a watch has handled events. */
 interface Checkpoint {
-  /** Everything up to this revision, unless there is a list. */
+  /**
+   * All events up to this revision were handled. If `list` is set, this is the revision of the
+   * unfinished listing instead.
+   */
   revision: bigint
-  /** Of the next revision so many events: --count may end a run between keys of a transaction. */
+  /**
+   * The number of events of the next revision that were also handled. --count can stop a run in the
+   * middle of a transaction.
+   */
   extraEvents: number
-  /** Of what was there at the revision, the keys up to this one. */
+  /** The progress of an unfinished listing of the keys that existed at `revision`. */
   list?: ListPosition | undefined
 }
 
 interface ListPosition {
-  /** Only keys that were changed after this revision are in the list; 0n: all. */
+  /** The listing includes only keys modified after this revision, or all keys if it is 0n. */
   since: bigint
-  /** Undefined: none yet. */
+  /** The last key that was handled, or undefined if there is none yet. */
   after: Buffer | undefined
 }
 
 /**
- * `1835`; `1835+2` where two events of the next revision were handled, too; `1835/1700/a2V5` in the
- * list of keys of revision 1835 that were changed after 1700, behind this key in base64.
+ * Reads the checkpoint from a --state file, or returns undefined if the file does not exist. The
+ * file has one of three forms:
+ *
+ *     1835             all events up to revision 1835 were handled
+ *     1835+2           two events of the next revision were also handled
+ *     1835/1700/a2V5   the keys at revision 1835 that were modified after revision 1700 are being
+ *                      listed, and the last one handled is a2V5 (base64)
  */
 async function readCheckpoint(ctx: CommandContext, file: string): Promise<Checkpoint | undefined> {
   if (!(await ctx.files.exists(file))) return undefined
@@ -353,13 +388,16 @@ async function readCheckpoint(ctx: CommandContext, file: string): Promise<Checkp
   })
 }
 
-/** Persisted format: the contents of a `--state` file, which readState() describes. */
+/** Persisted format: the contents of a `--state` file, which `readCheckpoint` describes. */
 function formatCheckpoint({ revision, extraEvents, list }: Checkpoint): string {
   if (list?.after !== undefined) return `${revision}/${list.since}/${list.after.toString('base64')}`
   return extraEvents > 0 ? `${revision}+${extraEvents}` : String(revision)
 }
 
-/** Beside it and renamed, so that a kill leaves the old or the new one. */
+/**
+ * Writes a temporary file and renames it, so that a crash leaves either the old or the new
+ * checkpoint.
+ */
 async function writeCheckpoint(
   { files }: Pick<CommandContext, 'files'>,
   file: string,

@@ -1,5 +1,6 @@
-// one-watch.ts: one watch, of the command line or of a line of `watch -i`: its words, what they ask
-// the server for, what is printed of its answers, and the command that runs for its events.
+// This module handles a single watch, whether it comes from the command line or from a line of
+// `watch -i`. It declares the flags, builds the watch request, prints the responses, and runs the
+// optional command for each event.
 
 import type { WatchCreate } from '../../../connection/connect.js'
 import { cancelReason } from '../../../connection/errors.js'
@@ -27,14 +28,16 @@ export type WatchFlags = FlagsOf<typeof declareWatchFlags>
 
 export interface WatchOptions {
   create: WatchCreate
-  /** Run once for each event; empty: none. */
+  /** The command to run once for each event, or empty for none. */
   command: readonly string[]
   resumable: ResumableWatchOptions
-  /** Each event comes with the time at which it was told. */
+  /** Whether to print the time at which each event was received. */
   withTime: boolean
 }
 
-/** What the variables say about the keys of every watch that is started. */
+/**
+ * The key range from ETCDCTL_WATCH_KEY and ETCDCTL_WATCH_RANGE_END, which applies to every watch.
+ */
 export interface WatchEnvironment {
   key: string
   rangeEnd: string
@@ -83,18 +86,21 @@ export function watchEnvironment(env: Environment): WatchEnvironment {
 
 export interface WatchArgs {
   args: readonly string[]
-  /** As CommandLine has it. */
+  /** The number of arguments before `--`, or undefined if there is no `--`. */
   beforeSeparator: number | undefined
 }
 
-/** Throws a RangeProblem where -i goes on with the next line. */
+/**
+ * Validates the flags and arguments of one watch. Throws a `WatchRangeError` for errors after which
+ * `watch -i` continues with the next line.
+ */
 export function watchOptions(
   flags: WatchFlags,
   { args, beforeSeparator }: WatchArgs,
   environment: WatchEnvironment,
 ): WatchOptions {
   const { prefix, rev, prevKv, progressNotify } = flags
-  decodeOptions(flags) // the format follows them
+  decodeOptions(flags) // Only validates; the output format reads these flags.
   if (beforeSeparator !== undefined && beforeSeparator === args.length) {
     throw new UsageError('bad number of arguments (found separator --, but no commands)')
   }
@@ -108,7 +114,7 @@ export function watchOptions(
       'bad number of arguments',
     )
   }
-  // Two words are a range; with more than two etcdctl looks at the first only.
+  // Two arguments form a range. With more than two, etcdctl uses only the first.
   const rangeEnd = otherKeys.length === 1 ? otherKeys[0] : undefined
   if (prefix && rangeEnd !== undefined) {
     throw new WatchRangeError('`range_end` and `--prefix` are mutually exclusive')
@@ -135,7 +141,7 @@ export function watchOptions(
   }
 }
 
-/** Keys and flags that do not go together. */
+/** An invalid combination of key arguments and flags. */
 export class WatchRangeError extends UsageError {}
 
 const environmentKeys = ({ key, rangeEnd }: WatchEnvironment): string[] =>
@@ -144,12 +150,18 @@ const environmentKeys = ({ key, rangeEnd }: WatchEnvironment): string[] =>
 interface FollowOptions {
   command: readonly string[]
   onResponse?: (watchResponse: WatchResponse) => void
-  /** Whether events have what was there before them; left out where watches differ in that. */
+  /**
+   * Whether events include the previous key and value. Omitted when concurrent watches can differ
+   * in this.
+   */
   withPrevious?: boolean
   withTime?: boolean
 }
 
-/** Prints a watch, or runs the command for each event. Returns whether the server ended it. */
+/**
+ * Prints each response of a watch and runs the command, if any, for each event. Returns whether the
+ * server canceled the watch.
+ */
 export async function followWatch(
   ctx: CommandContext,
   watch: AsyncIterable<WatchResponse>,
@@ -177,7 +189,10 @@ async function formatReceiveTime(at: number): Promise<{ at: number; text: string
   return { at, text: formatLocalTime(at) }
 }
 
-/** A refused watch is shown without what the refusal says about the store. */
+/**
+ * Removes the header and the cancel reason from the response to a rejected watch before it is
+ * printed.
+ */
 function toPrintableResponse(watchResponse: WatchResponse): WatchResponse {
   if (!watchResponse.created) return watchResponse
   return { ...watchResponse, header: undefined, created: false, cancel_reason: '' }

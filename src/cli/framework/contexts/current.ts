@@ -1,17 +1,21 @@
-// current.ts: whether a context counts for a command, decided without opening its file: a `get`
-// without contexts pays for one look whether there is such a file.
+// This module decides which context (saved cluster configuration) applies to a command. It avoids
+// opening the contexts file where it can, so a user without contexts pays for only one existence
+// check.
 //
-//     --endpoints a:1                      none: what a context says is about another cluster
-//     --context prod, TSCTL_CONTEXT=prod   that one
+//     --endpoints a:1                      none, because a context describes another cluster
+//     --context prod, TSCTL_CONTEXT=prod   prod
 //     ETCDCTL_ENDPOINTS=a:1                none
-//     nothing of these                     the one that `context use` chose; none for `etcdctl`
+//     none of these                        the one that `context use` selected; none for `etcdctl`
 import type { Environment } from '../command.js'
 import type { ClusterContext } from '../global-flags.js'
 import type { ParsedArgs } from '../parse.js'
 import type { ProgramName } from '../program.js'
 import { envSelectsCluster, hasContextsFile, locateContextsFile } from './location.js'
 
-/** Throws what was wrong with the contexts, once somebody wants to know. */
+/**
+ * Returns the context in effect. An error from loading it is deferred until this function is
+ * called.
+ */
 export type ContextGetter = () => ClusterContext | undefined
 
 const noContext: ContextGetter = () => undefined
@@ -40,7 +44,7 @@ export async function loadCurrentContext({
     const context = await loadContext(locateContextsFile(env), name)
     return () => context
   } catch (error) {
-    // Commands that ask for no connection are none the worse for it.
+    // Defer the error, so that commands that need no connection still work.
     return () => {
       throw error
     }

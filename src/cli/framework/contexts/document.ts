@@ -1,6 +1,6 @@
-// document.ts: the YAML of the file of contexts. Every value is read as the text that stands there:
-// a password of 0123 is neither 123 nor 83. Mistakes are told by line and never quote the file, in
-// which passwords may stand.
+// This module parses the YAML of the contexts file. Every scalar is read as a literal string, so
+// the password 0123 does not become 123 or 83. Errors give the line number but never quote the
+// file, which may contain passwords.
 import {
   type Document,
   isMap,
@@ -15,9 +15,11 @@ import { UsageError } from '../command.js'
 export interface ContextsDocument {
   readonly file: string
   readonly yaml: Document
-  /** Plain texts, lists and mappings; aliases and merged keys are looked up. */
+  /** The content as plain strings, arrays and objects, with aliases and merge keys resolved. */
   readonly content: unknown
-  /** Counted from 1: where the last of the keys stands, as far down as there are some. */
+  /**
+   * Returns the one-based line of the key at the path `keys`, or of its deepest existing ancestor.
+   */
   lineOf(keys: readonly string[]): number
 }
 
@@ -33,10 +35,14 @@ const yamlErrorMessages: Readonly<Record<string, string>> = {
   TAG_RESOLVE_FAILED: 'put quotes around a text that begins with !',
 }
 
+/** Creates an error that points to a line of the contexts file. */
 export const configError = (file: string, line: number, message: string): UsageError =>
   new UsageError(`${file}:${line}: ${message}`, 1)
 
-/** @throws UsageError with the line of the first mistake */
+/**
+ * Parses the contexts file.
+ * @throws UsageError with the line of the first error
+ */
 export function parseContextsDocument(text: string, file: string): ContextsDocument {
   const lineCounter = new LineCounter()
   const options = { schema: 'failsafe', merge: true, logLevel: 'silent' } as const
@@ -79,10 +85,11 @@ function resolveContent(
   try {
     return yaml.toJS()
   } catch {
-    // They multiply, or merge what is no mapping.
+    // The aliases expand excessively, or merge something that is not a mapping.
     throw new UsageError(`${file}: its aliases (*) cannot be followed`, 1)
   }
 }
 
+/** Returns the entry of a YAML mapping that has the given key. */
 export const findMapEntry = (map: YAMLMap, key: string) =>
   map.items.find((entry) => isScalar(entry.key) && entry.key.value === key)

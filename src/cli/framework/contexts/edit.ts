@@ -1,6 +1,6 @@
-// edit.ts: changes of the file of contexts, made as a person would make them: comments, order and
-// what nobody here knows stay. The file is written beside and renamed, so that no reader meets half
-// of it, and nobody else may read it: there may be passwords in it.
+// This module edits the contexts file while preserving comments, order and unknown fields. The file
+// is written under a temporary name and renamed, so readers never see a partial file. Only its
+// owner can read it, because it may contain passwords.
 import { mkdir, open, realpath, rename, rm } from 'node:fs/promises'
 import path from 'node:path'
 import { type Document, isMap, isNode, isScalar, type YAMLMap } from 'yaml'
@@ -15,17 +15,21 @@ import {
 import { normalizeFieldName, readContextsText } from './file.js'
 import type { ContextsLocation } from './location.js'
 
-/** Fields by their names, as texts; undefined takes one away. */
+/** The fields of a context to set, by name. An undefined value removes the field. */
 export type ContextFields = Readonly<Record<string, string | readonly string[] | undefined>>
 
 export type ContextEdit =
   | { readonly kind: 'set'; readonly name: string; readonly fields: ContextFields }
   | { readonly kind: 'remove'; readonly name: string }
-  /** Undefined: none is chosen any more. */
+  /** An undefined `name` clears the current context. */
   | { readonly kind: 'use'; readonly name: string | undefined }
 
 const newFileHeader = '# Clusters by name, for tsctl: see `tsctl help context`.\n'
 
+/**
+ * Returns the text of the contexts file after `edit`. `text` is undefined if the file does not
+ * exist yet.
+ */
 export function applyContextEdit(
   text: string | undefined,
   edit: ContextEdit,
@@ -74,7 +78,9 @@ function setContext(
 const isEmpty = (node: unknown): boolean =>
   node === undefined || node === null || (isScalar(node) && !node.value)
 
-/** The field as the file spells it. */
+/**
+ * Returns the field's name as it is spelled in the file, or `field` if the file does not have it.
+ */
 function spellingInFile(context: YAMLMap, field: string): string {
   for (const { key } of context.items) {
     const name = isScalar(key) ? String(key.value) : ''
@@ -83,7 +89,7 @@ function spellingInFile(context: YAMLMap, field: string): string {
   return field
 }
 
-/** A comment behind the old value goes with the field, not with the value. */
+/** Sets a field and keeps the trailing comment of its old value. */
 function setField(
   yaml: Document,
   context: YAMLMap,
@@ -99,7 +105,7 @@ function setField(
   entry.value = node
 }
 
-/** Reads, edits and writes the file; `edit` sees nobody else's changes in between. */
+/** Reads the contexts file, applies `edit`, and replaces the file atomically. */
 export async function updateContextsFile(
   { file }: ContextsLocation,
   edit: ContextEdit,
@@ -117,7 +123,7 @@ export async function updateContextsFile(
 
 async function writeAtomically(file: string, text: string): Promise<void> {
   await mkdir(path.dirname(file), { recursive: true, mode: 0o700 })
-  // Those who keep their settings elsewhere have a link here, which stays.
+  // The file may be a symbolic link, as with managed dotfiles, so replace its target.
   const target = await realpath(file).catch(() => file)
   const tempPath = `${target}.${process.pid}`
   const handle = await open(tempPath, 'w', 0o600)

@@ -1,7 +1,7 @@
-// existing-bun.ts: existing.ts for the single executable, without node:fs, which takes long to
-// load.
+// This is the single executable's version of `fileExists`. It avoids node:fs, which is slow to
+// load, and treats an empty file as missing.
 declare const Bun: {
-  /** The size of a file that is not there is 0. */
+  /** The size of a missing file is 0. */
   file(path: string): { readonly size: number }
 }
 

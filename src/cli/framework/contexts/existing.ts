@@ -1,4 +1,5 @@
-// existing.ts: whether there is a file. An empty one may count as none.
+// This module checks whether a file exists. The single executable replaces it with a version that
+// treats an empty file as missing.
 import { existsSync } from 'node:fs'
 
 export const fileExists = (path: string): boolean => existsSync(path)

@@ -1,18 +1,19 @@
-// file.ts: the file of contexts, as people write it:
+// This module reads the contexts file, in which users save cluster configurations by name:
 //
 //     current: prod
 //     contexts:
 //       prod:
 //         endpoints: [https://10.0.0.1:2379, https://10.0.0.2:2379]
-//         cacert: ca.crt                     # beside this file; ~/ is the home directory
+//         cacert: ca.crt                     # relative to this file; ~/ is the home directory
 //         user: root
 //         passwordCommand: pass show etcd/prod
 //         readOnly: true
 //         protect: [/registry/]
-//         backup: /backup/prod               # what `backup follow` writes to; or s3://BUCKET/prod
+//         backup: /backup/prod               # written by `backup follow`; or s3://BUCKET/prod
 //
-// The other fields are the global flags by their names. Case, `-` and `_` make no difference, so
-// that no guard is lost on a `read-only`. Fields that nobody knows are those of a newer version.
+// The other fields are named after the global flags. Case, `-` and `_` are ignored in field names,
+// so that writing `read-only` does not silently disable the guard. Unknown fields are assumed to
+// come from a newer version.
 import { readFile } from 'node:fs/promises'
 import path from 'node:path'
 import { directoryRanges } from '../../../data/keyspace/key-directory.js'
@@ -26,42 +27,50 @@ import { formatSuggestedCommand } from '../suggested-command.js'
 import type { ContextsDocument } from './document.js'
 import type { ContextsLocation } from './location.js'
 
+/** The parsed contexts file. Each context is validated only when it is requested. */
 export interface Contexts {
   readonly file: string
-  /** The one that `use` chose. */
+  /** The name of the context that `context use` selected. */
   readonly current: string | undefined
   readonly names: readonly string[]
-  /** @throws UsageError for one that is not there, or has a mistake */
+  /**
+   * Returns the context with this name.
+   * @throws UsageError if it does not exist or is invalid
+   */
   context(name: string, isExplicit: boolean): ClusterContext
-  /** Fields of a context that this version does not know, with their lines. */
+  /**
+   * Returns the fields of a context that this version does not recognize, with their line numbers.
+   */
   unknownFields(name: string): readonly string[]
 }
 
-/** Of a field, whichever way it is spelled. */
+/** Normalizes a field name by removing `-` and `_` and converting it to lower case. */
 export const normalizeFieldName = (name: string): string =>
   name.replaceAll(/[-_]/g, '').toLowerCase()
 
-/** Flags that a context has no say in. */
+/** The global flags that a context cannot set. */
 const excludedFlags: readonly string[] = ['context', 'debug']
 
+/** The global flags that a context can set. */
 export const contextFlags: readonly GlobalFlag[] = globalFlags.filter(
   ({ name }) => !excludedFlags.includes(name),
 )
 
+/** The fields of a context that do not correspond to a global flag. */
 export const contextOnlyFields = ['passwordCommand', 'readOnly', 'protect', 'backup'] as const
 
 const knownFields = new Set(
   [...contextFlags.map(({ name }) => name), ...contextOnlyFields].map(normalizeFieldName),
 )
 
-/** The context named, else the one that was chosen; undefined when none was. */
+/** Loads the context `name`, or else the current context. Returns undefined if there is neither. */
 export async function loadContext(
   location: ContextsLocation,
   name: string | undefined,
 ): Promise<ClusterContext | undefined> {
   if (name === '') throw new UsageError('--context needs the name of a context', 1)
   const text = await readContextsText(location.file)
-  // Without reading YAML, which takes its time.
+  // Skip the YAML parser, which is slow to load, if the file cannot have a current context.
   if (name === undefined && !text?.includes('current')) return undefined
   const contexts = await parseContexts(text, location)
   const selectedName = name ?? contexts.current
@@ -71,7 +80,7 @@ export async function loadContext(
 export const readContexts = async (location: ContextsLocation): Promise<Contexts> =>
   parseContexts(await readContextsText(location.file), location)
 
-/** Undefined: there is no such file yet. */
+/** Reads the contexts file as text. Returns undefined if it does not exist. */
 export async function readContextsText(file: string | undefined): Promise<string | undefined> {
   if (file === undefined) return undefined
   try {
@@ -145,6 +154,7 @@ const emptyContexts = (missing: string): Contexts => ({
   unknownFields: () => [],
 })
 
+/** Validates the fields of one context and converts them to a `ClusterContext`. */
 class ContextParser {
   readonly #document: ContextsDocument
   readonly #name: string
@@ -186,7 +196,8 @@ class ContextParser {
       passwordCommand: read('passwordCommand', parseString),
       backup: read('backup', (value) => {
         const location = this.#resolvePath(parseString(value))
-        // Another cluster's backup may be elsewhere.
+        // Attach the S3 endpoint to the URL, because another cluster's backup may be on a different
+        // server.
         const hasCustomEndpoint = values.s3Endpoint && parseS3Location(location) !== undefined
         return hasCustomEndpoint ? `${location}?endpoint=${values.s3Endpoint}` : location
       }),
@@ -253,7 +264,7 @@ function parseBooleanField(value: unknown): boolean {
   }
 }
 
-/** `user: root:secret`, as --user takes it. */
+/** Splits `user: root:secret` into user and password, as for --user. */
 function withSplitUser(values: Readonly<Record<string, unknown>>): Record<string, unknown> {
   const { user, password } = values
   const colon = typeof user === 'string' && password === undefined ? user.indexOf(':') : -1

@@ -1,5 +1,5 @@
-// location.ts: what variables say about clusters: where the file of contexts is, and whether they
-// mean a cluster of their own.
+// This module reads the environment to locate the contexts file and to determine whether the
+// environment selects a cluster itself.
 import path from 'node:path'
 import type { Environment } from '../command.js'
 import { fileExists } from './existing.js'
@@ -8,7 +8,7 @@ export const envSelectsCluster = (env: Environment): boolean =>
   !!env.ETCDCTL_ENDPOINTS || !!env.ETCDCTL_DISCOVERY_SRV
 
 export interface ContextsLocation {
-  /** Undefined where there is no home directory, nor another place. */
+  /** The path of the file, or undefined if neither XDG_CONFIG_HOME nor a home directory is set. */
   readonly file: string | undefined
   readonly home: string | undefined
 }
@@ -16,20 +16,23 @@ export interface ContextsLocation {
 export function locateContextsFile(env: Environment): ContextsLocation {
   const { XDG_CONFIG_HOME: configHome } = env
   const home = env.HOME || env.USERPROFILE || undefined
-  // A relative one is no place: it would be another in every folder.
+  // Ignore a relative XDG_CONFIG_HOME, which would depend on the working directory.
   const hasConfigHome =
     configHome !== undefined && (configHome.startsWith('/') || path.isAbsolute(configHome))
   const folder = hasConfigHome ? configHome : home && joinPath(home, '.config')
   return { home, file: folder && joinPath(folder, 'tsctl', 'config.yaml') }
 }
 
-/** Mostly without node:path, which a short command would have to load for this alone. */
+/**
+ * Joins paths, avoiding node:path in the common case because a short command would load it only for
+ * this.
+ */
 const joinPath = (folder: string, ...names: readonly string[]): string =>
   folder.startsWith('/') && !folder.endsWith('/')
     ? [folder, ...names].join('/')
     : path.join(folder, ...names)
 
-/** Whether there may be any. */
+/** Returns whether the contexts file exists. */
 export function hasContextsFile(env: Environment): boolean {
   const { file } = locateContextsFile(env)
   return file !== undefined && fileExists(file)

@@ -1,4 +1,4 @@
-// browsing.ts: the manual of the commands that look at many keys at once.
+// This module holds the manual pages of the commands that explore many keys at once.
 export const browsingPages = `# ls
 Lists the names one level below PREFIX, like a directory listing. A name that ends with a slash has
 more below it. It jumps from name to name, so it is quick above any number of keys.

@@ -1,4 +1,5 @@
-// moving.ts: the manual of the commands that change many keys.
+// This module holds the manual pages of the bulk commands, which export, import, copy and roll back
+// many keys.
 export const bulkPages = `# export
 Prints the keys at and below PREFIX with their values, for a file: from the cluster, or with --from
 out of a backup or an older revision. Values that are not text are base64, in fields whose names say

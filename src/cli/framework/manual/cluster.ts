@@ -1,4 +1,5 @@
-// cluster.ts: the manual of the commands about members, endpoints and their upkeep.
+// This module holds the manual pages of the commands for members, endpoints and cluster
+// maintenance.
 export const clusterPages = `# status
 Prints the state of the whole cluster, whichever member --endpoints names: the leader, how large
 each database is and how much of it is in use, how many log entries a member has yet to apply, how

@@ -1,4 +1,5 @@
-// contexts.ts: the manual of clusters by name.
+// This module holds the manual pages of the `context` commands, which manage saved cluster
+// configurations.
 export const contextPages = `# context
 A context is a cluster with a name: its endpoints, certificates and user, and what commands must not
 do to it. \`--context NAME\` or TSCTL_CONTEXT names one for a command, \`context use\` chooses one

@@ -1,4 +1,5 @@
-// keys.ts: the manual of the commands that read, write and watch keys, and of leases.
+// This module holds the manual pages of the commands that read, write and watch keys, and of the
+// lease commands.
 export const keyPages = `# get
 Prints keys and their values: one key, the keys from KEY up to RANGE_END (which is not included), or
 with --prefix all keys that begin with KEY.

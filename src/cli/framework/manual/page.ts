@@ -1,17 +1,17 @@
-// page.ts: what the manual says about one command beyond its declaration. Help prints it, and
-// docs/commands.md is made from it (`npm run manual`), with what the examples really print. The
-// files of this folder have the pages as plain text:
+// This module parses the manual, which describes each command beyond its arguments and flags. Help
+// prints the pages, and `npm run manual` generates docs/commands.md from them with the real output
+// of the examples. Pages are written in this plain-text format:
 //
-//     # member add      the words of the command
-//     Paragraphs.       what it is for and what to know before using it
-//     - a few words     an example: `every key below /app/`
-//     < tsctl put a 1   what has to be there first: run for the manual, and shown nowhere
-//     $ tsctl get a     a line for a shell, as typed
-//     ! no end          why it is not run for the manual
-//     * A sentence.     what scripts should know: exit codes, what is printed where
+//     # member add      the name of the command
+//     Paragraphs.       what the command does and what to know before using it
+//     - list all keys   the title of an example
+//     < tsctl put a 1   a setup command, which is run for the docs but never shown
+//     $ tsctl get a     a shell command line, as typed
+//     ! runs forever    the reason why the example is not run for the docs
+//     * A sentence.     a note for scripts: exit codes, and what is printed where
 //
-// The examples go from the simplest to the most useful, and run in this order against one empty
-// server. Any line may go on in the next.
+// Examples are ordered from the simplest to the most useful, and run in that order against one
+// initially empty server. Any line may continue on the next line.
 
 export interface ManualPage {
   readonly description: string
@@ -26,7 +26,7 @@ export interface Example {
   skipReason?: string
 }
 
-/** By the words of the command. */
+/** Parses manual text into pages, keyed by command name, such as `member add`. */
 export function parsePages(text: string): Readonly<Record<string, ManualPage>> {
   const parts = text.split(/^# (.+)\n/m).slice(1)
   const names = parts.filter((_, index) => index % 2 === 0)

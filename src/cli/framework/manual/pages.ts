@@ -1,4 +1,4 @@
-// pages.ts: all pages of the manual by the words of their command. Loaded for help alone.
+// This module collects all manual pages, keyed by command name. It is loaded only for help.
 import { browsingPages } from './browsing.js'
 import { bulkPages } from './bulk.js'
 import { clusterPages } from './cluster.js'

@@ -1,4 +1,4 @@
-// snapshots.ts: the manual of the commands on backups.
+// This module holds the manual pages of the `backup` and `snapshot` commands.
 export const snapshotPages = `# backup
 A backup that keeps every change of a cluster, in a folder. Commands with --from read it at any
 moment: FOLDER@14:05, FOLDER@20m, FOLDER@1756. For one file, see \`snapshot save\`.

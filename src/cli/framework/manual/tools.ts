@@ -1,4 +1,5 @@
-// tools.ts: the manual of what helps around a cluster, and of the server in this package.
+// This module holds the manual pages of the utility and concurrency commands, and of the built-in
+// server.
 export const toolPages = `# version
 Prints the version of etcdctl that tsctl is compatible with, and that of the API.
 - both

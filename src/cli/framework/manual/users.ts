@@ -1,4 +1,4 @@
-// users.ts: the manual of authentication: users, roles and what they may do.
+// This module holds the manual pages of the `auth`, `user` and `role` commands.
 export const userPages = `# auth
 Without authentication every client may do everything. To turn it on, add the user \`root\`, then
 run \`auth enable\`. From then on every command needs --user or a client certificate.

@@ -1,4 +1,5 @@
-// access.ts: who may do what, and which keys go by themselves: users, roles and leases.
+// This module loads the data of the access view from a cluster: its users, its roles with their
+// permissions, and its leases with their keys.
 
 import type { CallOptions } from '../../../connection/calls.js'
 import type { Connection } from '../../../connection/connect.js'
@@ -9,10 +10,14 @@ import { hexId } from '../../output/numbers.js'
 import { isOpenEnd, isPrefixPermission, rolePermissions } from '../../output/response-text.js'
 import type { AccessOverview, Grant, LeaseSummary } from './protocol.js'
 
-/** Each user, role and lease is a call of its own. */
+/** The maximum number of users, of roles and of leases to load. Each one takes a separate RPC. */
 const maxItems = 500
 const maxKeysPerLease = 20
 
+/**
+ * Loads users, roles and leases. A failure to read users or roles is reported in `problem` instead
+ * of being thrown.
+ */
 export async function loadAccessOverview(
   connection: Connection,
   callOptions: CallOptions,
@@ -24,7 +29,9 @@ export async function loadAccessOverview(
   return { ...authOverview, ...leases, isTruncated: authOverview.isTruncated || leases.isTruncated }
 }
 
-/** It may do everything, and a user can have it although it is in no list of roles. */
+/**
+ * The `root` role has every permission. A user can have it even though RoleList does not return it.
+ */
 const rootRole = {
   name: 'root',
   grants: [{ canRead: true, canWrite: true, range: '', key: '', end: '\0' }],
@@ -38,7 +45,7 @@ async function loadAuthOverview(
 ): Promise<AuthOverview> {
   const emptyOverview = { users: [], roles: [], isTruncated: false }
   try {
-    // etcd 3.4 cannot tell whether authentication is on.
+    // etcd 3.4 has no AuthStatus RPC, so it cannot report whether authentication is enabled.
     const status = await auth.authStatus(callOptions).catch((error) => {
       if (error instanceof EtcdError && error.code === 'permissionDenied') throw error
       return undefined

@@ -1,5 +1,5 @@
-// marks.ts: how many keys below each prefix have changed since a moment. One look at what differs
-// answers for every level that is on the screen.
+// This module counts the keys that were added, changed or deleted below each of several prefixes
+// since a past revision. One pass over the differences serves all prefixes that the UI shows.
 
 import { prefixRange } from '../../../connection/key-range.js'
 import { compareSources } from '../../../data/keyspace/compare.js'
@@ -29,7 +29,10 @@ export async function countChangesBelow(
   return counters.map(({ marks }) => marks)
 }
 
-/** A user may be allowed to read nothing else. */
+/**
+ * Returns the longest common prefix. Only that range is compared, because the user may have no
+ * permission to read other keys.
+ */
 function commonPrefix([first = Buffer.alloc(0), ...others]: readonly Buffer[]): Buffer {
   let length = first.length
   for (const other of others) {

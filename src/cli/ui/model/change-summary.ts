@@ -1,8 +1,8 @@
-// words.ts: what a change did to a value, on one line:
+// This module summarizes a change to a value on one line:
 //
-//     requests.burst 400 → 1200, + queue 64        objects, field by field
-//     5m → 30s                                     short texts
-//     +3 −1 lines                                  long ones
+//     requests.burst 400 → 1200, + queue 64        an object, field by field
+//     5m → 30s                                     a short text
+//     +3 −1 lines                                  a long text
 import { isKubernetesObject } from '../../../data/kubernetes/object.js'
 import type { ValueDiff } from '../../output/value-diff.js'
 import { describeBinary } from './preview.js'
@@ -13,12 +13,16 @@ interface ValueVersions {
   readonly after: Buffer | undefined
 }
 
+/** Returns a one-line summary of the change between two versions of a value. */
 export type ChangeSummarizer = (versions: ValueVersions) => string
 
-/** Longer lines are cut on every screen. */
+/** The maximum length of a summary. No UI has space for a longer one. */
 const maxSummaryLength = 300
 
-/** Nobody reads the line of a larger value, and comparing takes time. */
+/**
+ * Above this combined size only the two sizes are reported, because a diff would be slow and too
+ * long to read.
+ */
 const maxComparedBytes = 256 * 1024
 
 export async function createChangeSummarizer(): Promise<ChangeSummarizer> {
@@ -50,7 +54,7 @@ function summarizeChange({ key, before, after }: ValueVersions, diff: ValueDiff)
   return lines.length === 0 ? 'the same value again' : `+${added?.length} −${removed?.length} lines`
 }
 
-/** `~ a.b: 1 -> 2` as value-diff.ts has it. */
+/** Shortens a line of a field diff, which has the form `~ a.b: 1 -> 2`. */
 function summarizeField(line: string): string {
   const [, mark = '', name = '', rest = ''] = /^(.) (.*?): (.*)$/s.exec(line) ?? []
   if (mark === '-') return `− ${name}`

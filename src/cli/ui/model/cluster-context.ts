@@ -1,6 +1,5 @@
-// at-cluster.ts: the context of a command as it would be if the command were about another
-// cluster, so that everything that works with one works there, too: the guards of that cluster
-// hold, and printed commands name it.
+// This module derives a `CommandContext` that targets a different cluster. Code that takes a
+// context then works unchanged on that cluster: its guards apply, and printed commands name it.
 
 import type { OtherCluster } from '../../../data/keyspace/source-spec.js'
 import type { CommandContext } from '../../framework/command.js'
@@ -8,6 +7,7 @@ import { readContexts } from '../../framework/contexts/file.js'
 import { locateContextsFile } from '../../framework/contexts/location.js'
 import { clusterEndpoints } from '../../framework/other-cluster.js'
 
+/** Returns a context like `ctx` whose connections and settings refer to the cluster `target`. */
 export async function contextForCluster(
   ctx: CommandContext,
   target: OtherCluster,
@@ -18,14 +18,16 @@ export async function contextForCluster(
     endpoints: async () => endpoints,
     settings: {
       ...ctx.settings,
-      // Flags about one cluster say nothing about another one that has a name.
+      // Flags that were given for the original cluster do not apply to a cluster that is selected
+      // by context name.
       all: 'context' in target ? [] : ctx.settings.all,
       options: { ...ctx.settings.options, endpoints, discoverySrv: '' },
       context: await readNamedContext(ctx, target),
       passwordCommand: undefined,
     },
   } satisfies Partial<CommandContext>
-  // The rest is looked up when it is asked for: standard input, for one, is taken by a look.
+  // Inherit the other properties instead of copying them, because some are lazy getters with side
+  // effects: reading the one for standard input claims the stream.
   return Object.create(ctx, Object.getOwnPropertyDescriptors(overrides))
 }
 

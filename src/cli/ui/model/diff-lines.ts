@@ -1,28 +1,38 @@
-// compared-lines.ts: the lines of a comparison, each beside the one that took its place, with what
-// the two do not share. Pure, and free of Node: the page in the browser uses it, too.
+// This module prepares a line diff for display. It pairs each deleted line with the added line that
+// replaced it, finds the part in which the two differ, and collapses unchanged lines. It is pure
+// and uses no Node APIs, because the web UI also runs it in the browser.
 import type { ValueComparison } from './protocol.js'
 
 type Lines = ValueComparison['lines']
 
-/** Part of a line that its partner does not have: from, up to but without. */
+/** The character range of a line that differs from its paired line. `to` is exclusive. */
 export type CharRange = readonly [from: number, to: number]
 
 export interface DiffLine {
   readonly mark: ' ' | '+' | '-'
   readonly text: string
-  /** Undefined: it has no partner, or shares nothing with it. */
+  /**
+   * The range to highlight, or undefined if the line is unpaired or has almost nothing in common
+   * with its paired line.
+   */
   readonly changedRange: CharRange | undefined
-  /** Its number on each side that has it. */
+  /**
+   * The line number in the old text (`before`) and in the new text (`after`), or undefined on a
+   * side that lacks the line.
+   */
   readonly before: number | undefined
   readonly after: number | undefined
-  /** Its partner. */
+  /** The line that this one replaced or was replaced by. */
   pairedLine: DiffLine | undefined
 }
 
-/** Around each change so many lines stay that are the same. */
+/** The number of unchanged lines to show before and after each change. */
 const contextLines = 3
 
-/** Undefined stands for lines that are the same, and left out. Where all are, nothing is. */
+/**
+ * Returns the lines to display, in which `undefined` stands for a collapsed run of unchanged lines.
+ * If no line changed, nothing is collapsed.
+ */
 export function toDiffLines(lines: Lines): (DiffLine | undefined)[] {
   const partners = pairReplacedLines(lines)
   let [before, after] = [0, 0]
@@ -48,7 +58,7 @@ export function toDiffLines(lines: Lines): (DiffLine | undefined)[] {
       .slice(Math.max(0, index - contextLines), index + contextLines + 1)
       .some((line) => line.mark !== ' '),
   )
-  // A line in the place of one line would spare nothing.
+  // A single unchanged line is not collapsed, because its placeholder would take a line too.
   const isShown = (index: number): boolean =>
     isNearChange[index] === true ||
     (isNearChange[index - 1] !== false && isNearChange[index + 1] !== false)
@@ -57,13 +67,16 @@ export function toDiffLines(lines: Lines): (DiffLine | undefined)[] {
   )
 }
 
-/** Of as many deleted lines as there are added ones behind them, those in the same place. */
+/**
+ * Pairs lines by position wherever a run of deleted lines is followed by equally many added lines.
+ * The map leads from each index to its partner's, in both directions.
+ */
 function pairReplacedLines(lines: Lines): Map<number, number> {
   const partners = new Map<number, number>()
   for (let start = 0; start < lines.length; ) {
     const deletedEnd = endOfRun(lines, start, '-')
     const addedEnd = endOfRun(lines, deletedEnd, '+')
-    // Else it is anybody's guess which belong together.
+    // If the runs differ in length, there is no way to know which lines belong together.
     for (
       let index = start;
       deletedEnd - start === addedEnd - deletedEnd && index < deletedEnd;
@@ -83,7 +96,10 @@ function endOfRun(lines: Lines, from: number, mark: '+' | '-'): number {
   return end
 }
 
-/** Whole words and numbers are read, not their ends. Undefined: nearly everything differs. */
+/**
+ * Returns the range of `text` that differs from `other`, widened to whole words and numbers for
+ * readability. Returns undefined if nearly the whole line differs.
+ */
 function findChangedRange(text: string, other: string): CharRange | undefined {
   let from = 0
   while (from < text.length && text[from] === other[from]) from++
@@ -110,7 +126,10 @@ function findChangedRange(text: string, other: string): CharRange | undefined {
 
 type SideBySideRow = readonly [before: DiffLine | undefined, after: DiffLine | undefined]
 
-/** The same as rows of two columns. */
+/**
+ * Arranges diff lines in rows of two columns, with the old text on the left and the new text on the
+ * right.
+ */
 export function toSideBySide(
   lines: readonly (DiffLine | undefined)[],
 ): (SideBySideRow | undefined)[] {

@@ -1,5 +1,5 @@
-// names.ts: what stands on a level: names with more below them for a tree, or everything in order
-// for a list, a page at a time.
+// This module lists a directory, which is a key prefix that ends with `/`. It returns either only
+// the subdirectories, for a tree, or all entries in order and a page at a time, for a list.
 
 import { openEnd, prefixEnd, prefixRange } from '../../../connection/key-range.js'
 import { listDirectory } from '../../../data/keyspace/list-directory.js'
@@ -11,21 +11,22 @@ import { seekToOffset } from './seek.js'
 
 const separator = Buffer.from('/')
 
-/** Names on one level of a tree. */
+/** The maximum number of subdirectories to return for one directory. */
 const maxSubdirectories = 2000
 
 /**
- * Keys and names that are looked at for those. In a level of a million keys there are none as a
- * rule, and to be sure of that would take seconds.
+ * The maximum number of entries to scan for subdirectories. A directory with a million keys usually
+ * has none, and confirming that would take seconds.
  */
 const maxScannedEntries = 10_000
 
 interface Subdirectories {
   names: string[]
-  /** There may be more. */
+  /** Whether a limit was reached, so that there may be more subdirectories. */
   isTruncated: boolean
 }
 
+/** Returns the sorted union of the subdirectories that `prefix` has in `sources`. */
 export async function listSubdirectories(
   sources: readonly Source[],
   prefix: string,
@@ -50,12 +51,16 @@ async function subdirectoriesIn(source: Source, prefix: string): Promise<Subdire
   return { names, isTruncated: false }
 }
 
-/** Of a list. The next page comes before somebody has scrolled there. */
+/**
+ * The maximum number of entries in a page. It is large enough for the next page to arrive before
+ * the user scrolls to it.
+ */
 const maxPageEntries = 1000
 
-/** Of a terminal. */
+/** The number of entries that fill a terminal. */
 const terminalPageEntries = 60
 
+/** Returns one page of the keys and subdirectories directly below `prefix`. */
 export async function listEntries(
   source: Source,
   { prefix, after, before, isShort }: Methods['names']['params'],
@@ -74,7 +79,10 @@ export async function listEntries(
   return { names, hasMore: false }
 }
 
-/** Those of the last keys there. If one name has all of these below it, others before it, too. */
+/**
+ * Returns the entries of the last page of keys before `before`. If these keys belong to too few
+ * entries, as when all are in one subdirectory, earlier keys are read instead.
+ */
 async function listEntriesBefore(
   source: Source,
   prefix: string,
@@ -118,6 +126,9 @@ async function* entriesFrom(
   }
 }
 
-/** The first key that may stand behind a name: behind all that is below it, or the next key. */
+/**
+ * Returns the first key that can follow an entry: the end of the prefix range for a directory, or
+ * the next possible key for a key.
+ */
 const firstKeyAfter = (name: Buffer): Buffer =>
   name.at(-1) === separator[0] ? prefixEnd(name) : Buffer.concat([name, openEnd])

@@ -1,31 +1,38 @@
-// same-command.ts: the command line that shows what is on the screen. People copy it into a
-// terminal, a script or a message to a colleague, and learn the tool on the way. Pure, and free of
-// Node: the page in the browser uses it, too.
+// This module builds the tsctl command that prints what a UI currently shows. Users can copy it
+// into a terminal, a script or a message, and learn the CLI that way. The module is pure and uses
+// no Node APIs, because the web UI also runs it in the browser.
 import { shellQuote } from '../../framework/shell-quote.js'
 
-/** What somebody looks at. */
+/** A description of what a UI currently shows. */
 export interface ViewLocation {
   readonly view: 'keys' | 'space' | 'cluster' | 'access'
-  /** The level: a prefix that ends with the separator; empty: all keys. */
+  /** The current directory: a prefix that ends with the separator, or empty for all keys. */
   readonly in: string
   readonly key?: string | undefined
-  /** A moment of the past. */
+  /** The past moment (a revision or a time) that is shown. */
   readonly at?: string | undefined
-  /** What there was at the moment is shown, and not what has become of it. */
+  /**
+   * Whether the UI shows the state at `at` by itself, instead of comparing it with the latest
+   * state.
+   */
   readonly isPointInTime?: boolean | undefined
-  /** Two moments that are compared; without `to` the second one is now. */
+  /**
+   * `from` and `to` are the two moments of a comparison. Without `to`, the second one is the latest
+   * state.
+   */
   readonly from?: string | undefined
   readonly to?: string | undefined
   readonly find?: string | undefined
   readonly isOnlyChanged?: boolean | undefined
+  /** The key whose permissions the access view checks. `may` is the permission to check. */
   readonly who?: string | undefined
   readonly may?: 'read' | 'write' | undefined
 }
 
 export interface CommandBase {
-  /** `tsctl --context prod`. */
+  /** The start of the command, such as `tsctl --context prod`. */
   readonly command: string
-  /** The file that is looked at; undefined: the cluster. */
+  /** The file that is being viewed, or undefined for a cluster. */
   readonly from: string | undefined
 }
 
@@ -63,18 +70,25 @@ export function equivalentCommand(location: ViewLocation, { command, from }: Com
   if (isComparison)
     return formatCommand(commandArgs(['diff'], key === undefined ? directoryArgs : [key], fromFlag))
   if (key === undefined) return formatCommand(commandArgs(['ls', '-l'], directoryArgs, fromFlag))
-  // Only a backup has times, and only `--snapshot` takes them.
+  // `--rev` takes only revisions. A time requires a backup, and goes into the value of
+  // `--snapshot`.
   const isRevision = at !== undefined && /^\d+$/.test(at)
   const file = isRevision || from === undefined ? from : sourceFor(at)
   const revisionFlag = isRevision ? ['--rev', at] : []
   return formatCommand(commandArgs(['get'], [key], [...flag('--snapshot', file), ...revisionFlag]))
 }
 
-/** The value of `--from` for a moment of a file, or of the cluster. */
+/**
+ * Returns the value of `--from` for a moment of the file `from`, or of the cluster if `from` is
+ * empty.
+ */
 export const formatSourceAt = (moment: string, from = ''): string =>
   from === '' && /^\d+$/.test(moment) ? moment : `${from}@${moment}`
 
-/** A name that begins with a dash would be read as a flag. */
+/**
+ * Assembles the arguments of a command. If an operand starts with a dash, the operands follow `--`
+ * so that they are not parsed as flags.
+ */
 export const commandArgs = (
   command: readonly string[],
   operands: readonly string[],

@@ -1,5 +1,5 @@
-// shown.ts: values as people read them, on every screen. Pure, and free of Node: the page in the
-// browser uses it, too.
+// This module formats sizes, numbers, times and keys for display in both UIs. It is pure and uses
+// no Node APIs, because the web UI also runs it in the browser.
 
 const units = ['B', 'kB', 'MB', 'GB', 'TB']
 
@@ -13,16 +13,20 @@ export function formatSize(bytes: number): string {
   return `${unit > 0 && value < 10 ? value.toFixed(1) : Math.round(value)} ${units[unit]}`
 }
 
-/** `1,234,567`. The first toLocaleString() of a process takes 60 ms in Node. */
+/**
+ * Formats an integer as `1,234,567`. It avoids `toLocaleString()`, whose first call takes 60 ms in
+ * Node.
+ */
 export const formatNumber = (value: number): string =>
   String(value).replace(/\B(?=(\d{3})+$)/g, ',')
 
+/** Formats a count with its noun, as in `1 key` or `1,200 keys`. */
 export const formatCount = (count: number, singular: string, plural = `${singular}s`): string =>
   `${formatNumber(count)} ${count === 1 ? singular : plural}`
 
 const twoDigits = (value: number): string => String(value).padStart(2, '0')
 
-/** `14:05`; on another day `22 Dec 14:05`. */
+/** Formats a time as `14:05`, or as `22 Dec 14:05` if it is not on the same day as `now`. */
 export function formatTime(time: number, now: number): string {
   const date = new Date(time)
   const isToday = date.toDateString() === new Date(now).toDateString()
@@ -30,7 +34,7 @@ export function formatTime(time: number, now: number): string {
   return `${day}${twoDigits(date.getHours())}:${twoDigits(date.getMinutes())}`
 }
 
-/** `3 h ago`; what is older than a day has its date. */
+/** Formats a time as an age such as `3 h ago`, or as a date if it is more than a day old. */
 export function formatAge(time: number, now: number): string {
   const minutes = Math.round((now - time) / 60_000)
   if (minutes < 1) return 'just now'
@@ -48,8 +52,8 @@ export function formatDuration(seconds: number): string {
 }
 
 /**
- * Text of users on the page. What would be invisible, or would turn the order of what is read, is
- * shown as its code; so is a byte that is no text.
+ * Makes stored text safe to display by escaping invisible characters, bidirectional controls and
+ * bytes that are not valid UTF-8.
  */
 export const escapeInvisible = (text: string): string =>
   text.replace(invisiblePattern, (character) => {
@@ -62,16 +66,20 @@ const twoHexDigits = (code: number): string => code.toString(16).padStart(2, '0'
 
 const controlCharacters =
   '[\\0-\\x08\\x0b-\\x1f\\x7f-\\x9f\\u061c\\u200b-\\u200f\\u2028-\\u202e\\u2060-\\u2069\\ufeff]'
-/** Half of a character, which is a byte that is no text. */
+/** Matches a lone low surrogate, which encodes a byte that is not valid UTF-8. */
 const loneSurrogate = '[\\udc80-\\udcff](?<![\\ud800-\\udbff].)'
 const invisiblePattern = new RegExp(`${controlCharacters}|${loneSurrogate}`, 'g')
 
-/** The level that a key stands on, and what is left of its name. */
+/** Splits a key into its directory and its last path segment. */
 export function splitKey(key: string): readonly [level: string, name: string] {
   const nameStart = key.replace(/\/$/, '').lastIndexOf('/') + 1
   return [key.slice(0, nameStart), key.slice(nameStart)]
 }
 
+/**
+ * Returns the parent directory of `prefix`. The parent of a top-level directory is '', which stands
+ * for all keys.
+ */
 export const parentDirectory = (prefix: string): string => {
   const [directory] = splitKey(prefix)
   return directory === '/' ? '' : directory

@@ -1,12 +1,13 @@
-// health.ts: how the members are, and how they were since the screen was started: a look every few
-// seconds, kept for an hour.
+// `HealthMonitor` polls the status of the cluster's members every few seconds while the UI runs,
+// and keeps the last `maxSamples` results for the charts.
 import { pause } from '../../../connection/retry.js'
 import type { Clock } from '../../../platform/clock.js'
 import type { ClusterHealth, HealthSample } from './protocol.js'
 
+/** The result of one poll. `revision` is null if no member responded. */
 export type HealthPoll = Omit<ClusterHealth, 'samples'> & { revision: number | null }
 
-/** Before the first look: the first keys are wanted more. */
+/** The delay before the first poll, which gives priority to loading the first keys. */
 const firstPollDelayMs = 100
 
 const backgroundIntervalMs = 10_000
@@ -20,7 +21,7 @@ export class HealthMonitor {
   readonly #timer: { cancel(): void }
   #latestPoll: Promise<HealthPoll>
   #polledAtMs: number
-  /** Somebody is there, and no majority. */
+  /** Whether the last poll reached a member but found no quorum. */
   hasNoQuorum = false
 
   constructor(poll: () => Promise<HealthPoll>, clock: Clock) {
@@ -33,7 +34,7 @@ export class HealthMonitor {
   }
 
   async cluster(): Promise<ClusterHealth> {
-    // Somebody watches: they see sooner what happens.
+    // A UI is displaying the status, so poll more often than the background timer does.
     if (this.#clock.now() - this.#polledAtMs > foregroundIntervalMs)
       this.#latestPoll = this.#startPoll()
     const { revision: _, ...cluster } = await this.#latestPoll
@@ -48,7 +49,8 @@ export class HealthMonitor {
     const time = this.#clock.wall()
     this.#polledAtMs = this.#clock.now()
     const pendingPoll = this.#poll()
-    // Whoever asks is told; without anybody it is no failure.
+    // Callers of `cluster()` receive the error. Without a caller it must not become an unhandled
+    // rejection.
     pendingPoll.catch(() => undefined)
     pendingPoll.then(
       ({ revision, members, state }) => {

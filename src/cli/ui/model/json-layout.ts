@@ -1,17 +1,20 @@
-// json-text.ts: JSON that is stored on one line is laid out to be edited, and goes back to one line
-// when it is written. Its parts stay as they are typed: numbers of any length, the order of names.
-// Pure, and free of Node: the page in the browser uses it, too.
+// This module indents single-line JSON for editing and converts it back to one line for writing. It
+// works on tokens instead of parsed values, so numbers of any length and the order of properties
+// are preserved. It is pure and uses no Node APIs, because the web UI also runs it in the browser.
 
 interface EditableJson {
-  /** On several lines. */
+  /** The JSON, indented over several lines. */
   readonly text: string
-  /** The way back, in the manner of the original. */
+  /** Converts edited text back to one line, with the spacing of the original. */
   toStored(text: string): string
 }
 
 const tokenPattern = /"(?:[^"\\]|\\.)*"|[{}[\],:]|[^\s{}[\],:"]+/g
 
-/** Undefined: it is not a JSON object, or has a layout of its own already. */
+/**
+ * Indents `original` for editing. Returns undefined if it is not a JSON object or array, or if it
+ * already has its own formatting.
+ */
 export function indentForEditing(original: string): EditableJson | undefined {
   if (!isJsonContainer(original)) return undefined
   const tokens = original.match(tokenPattern) ?? []
@@ -24,6 +27,7 @@ export function indentForEditing(original: string): EditableJson | undefined {
   }
 }
 
+/** Returns whether `text` is a valid JSON object or array. */
 export function isJsonContainer(text: string): boolean {
   if (!/^\s*[[{]/.test(text)) return false
   try {

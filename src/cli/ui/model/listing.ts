@@ -1,27 +1,28 @@
-// listing.ts: the rows of a level, however many there are. They come a page at a time, wherever
-// somebody looks; pages far from there are forgotten again but for their ends, so that memory stays
-// flat. Rows that nobody has seen are one large page of that kind:
+// A `Listing` holds the rows (keys) below a prefix, however many there are. Rows are loaded a page
+// at a time around the visible range. Distant pages are evicted and keep only their boundary and
+// row count, so memory use stays flat. Rows that were never loaded form one large page of the same
+// kind:
 //
 //     rows      0 ………… 999   1000 ……… 1999   2000 ………………………… 998,999   999,000 …… 999,999
-//     page      here         forgotten      never seen                here, and looked at
-//     after     (start)      /a/0999        /a/1999                   /a/998999
+//     page      loaded       evicted         never loaded              loaded and visible
+//     after     (start)      /a/0999         /a/1999                   /a/998999
 //
-// Pure, and free of Node: the page in the browser uses it, too.
+// The module is pure and uses no Node APIs, because the web UI also runs it in the browser.
 import type { Row, RowPage, RowsParams } from './protocol.js'
 
 interface Page {
-  /** Its rows stand behind this key; undefined: it is the first one. */
+  /** The key after which the page starts, or undefined for the first page. */
   readonly after: string | undefined
   readonly count: number
-  /** Undefined: forgotten. */
+  /** The rows, or undefined if the page was evicted or never loaded. */
   readonly rows: readonly Row[] | undefined
-  /** Something has changed, and nobody has said what. */
+  /** Whether keys have changed in an unknown way, so that the page must be reloaded. */
   readonly isStale?: boolean
 }
 
 export interface Listing {
   readonly pages: readonly Page[]
-  /** Behind the last page. */
+  /** Whether more rows follow the last page. */
   readonly hasMore: boolean
 }
 
@@ -30,7 +31,10 @@ export const emptyListing: Listing = { pages: [], hasMore: true }
 export const rowCount = ({ pages }: Listing): number =>
   pages.reduce((sum, { count }) => sum + count, 0)
 
-/** The rows from one index to another; undefined: forgotten, and asked for again. */
+/**
+ * Returns the rows from index `from` up to but excluding `to`. A row that is not loaded is
+ * undefined.
+ */
 export function rowsBetween(
   { pages }: Listing,
   { from, to }: { from: number; to: number },
@@ -46,7 +50,7 @@ export function rowsBetween(
   return rowsInRange
 }
 
-/** Undefined: it is on no page that is here. */
+/** Returns the row index of `key`, or undefined if no loaded page contains it. */
 export function indexOfKey({ pages }: Listing, key: string): number | undefined {
   let start = 0
   for (const { count, rows } of pages) {
@@ -57,23 +61,26 @@ export function indexOfKey({ pages }: Listing, key: string): number | undefined 
   return undefined
 }
 
-/** Of one answer. */
+/** The maximum number of rows in one response. */
 export const maxPageRows = 1000
 
-/** Rows that are left, before the next page is asked for. */
+/** A page is prefetched when it is within this many rows of the visible range. */
 const prefetchRows = 300
 
-/** A page is asked for by its ends. */
+/** A page to load, identified by its boundary keys and its index in `Listing.pages`. */
 type PageRequest = Pick<RowsParams, 'after' | 'until' | 'skip' | 'near'> & {
   readonly index: number
 }
 
-/** The page that is needed next for what is looked at; undefined: everything is here. */
+/**
+ * Returns the next page to load for the visible range, or undefined if all pages in and near that
+ * range are loaded.
+ */
 export function nextPageToLoad(
   { pages, hasMore }: Listing,
   { from, to }: { from: number; to: number },
 ): PageRequest | undefined {
-  // What is looked at comes first, then what is near.
+  // Load the visible rows first, and then prefetch the rows near them.
   for (const margin of [0, prefetchRows]) {
     let start = 0
     for (const [index, { after, count, rows, isStale }] of pages.entries()) {
@@ -93,7 +100,10 @@ const pageAfterLast = (pages: Listing['pages']): PageRequest => {
   return { index: pages.length, after: lastKey(pages.at(-1)), until: undefined }
 }
 
-/** The page that should have a key; undefined: it is here, whether it has the key or not. */
+/**
+ * Returns the page to load in order to show the key `near`. Returns undefined if that page is
+ * already loaded, whether or not it contains the key.
+ */
 export function pageToLoadForKey(
   { pages, hasMore }: Listing,
   near: string,
@@ -109,10 +119,12 @@ export function pageToLoadForKey(
   return isNext ? { ...pageAfterLast(pages), near } : undefined
 }
 
-/** Pages before and behind the one that is looked at. */
+/** The number of pages that stay loaded on each side of the page that was loaded last. */
 const retainedPagesPerSide = 3
 
-/** With the answer for a page, and without those far from it. */
+/**
+ * Returns the listing with `result` stored as the page at `index`, and with distant pages evicted.
+ */
 export function withPage(listing: Listing, index: number, result: RowPage): Listing {
   const { rows, hasMore, skipped, after } = result
   const oldPage = listing.pages[index]
@@ -143,7 +155,10 @@ export function withPage(listing: Listing, index: number, result: RowPage): List
   return { pages, hasMore: isLast ? hasMore : listing.hasMore }
 }
 
-/** Counted, all rows have their places. Those behind what is here may move. */
+/**
+ * Returns the listing resized to `count` rows, so that every row has a position. Only the unloaded
+ * page at the end changes its size.
+ */
 export function withCount({ pages, hasMore }: Listing, count: number): Listing {
   const missingCount = count - rowCount({ pages, hasMore })
   const last = pages.at(-1)
@@ -162,13 +177,16 @@ export function withCount({ pages, hasMore }: Listing, count: number): Listing {
   }
 }
 
-/** Whether every row has been here, and still is. */
+/** Returns whether all rows are currently loaded. */
 export const isFullyLoaded = ({ pages, hasMore }: Listing): boolean =>
   !hasMore && pages.every(({ rows }) => rows !== undefined)
 
 const lastKey = (page: Page | undefined): string | undefined => page?.rows?.at(-1)?.key
 
-/** What others have written: rows change in place, new ones come in order, nothing else moves. */
+/**
+ * Applies live changes to the loaded pages: rows are updated in place, inserted in key order, or
+ * removed.
+ */
 export function withChanges({ pages, hasMore }: Listing, changedRows: readonly Row[]): Listing {
   const updatedPages = pages.map((page, index): Page => {
     const { after, rows } = page
@@ -189,16 +207,22 @@ export function withChanges({ pages, hasMore }: Listing, changedRows: readonly R
   return { pages: updatedPages, hasMore }
 }
 
-/** As etcd orders them: by their bytes. Those of a text are in the order of its characters. */
+/**
+ * Compares two keys in etcd's order, which is by bytes. For UTF-8 text this equals the order of
+ * code points.
+ */
 export function compareKeys(a: string, b: string): number {
   let offset = 0
   while (offset < a.length && a[offset] === b[offset]) offset++
-  // Not in the middle of a character.
+  // Do not split a surrogate pair.
   if (offset > 0 && /[\ud800-\udbff]/.test(a[offset - 1] ?? '')) offset--
   return byteOrderRank(a.codePointAt(offset)) - byteOrderRank(b.codePointAt(offset))
 }
 
-/** A number in the order of bytes: a byte that is no text stands where its like begin. */
+/**
+ * Maps a code point to a number that sorts in UTF-8 byte order. An escaped invalid byte (U+DC80 to
+ * U+DCFF) sorts just before the characters whose encoding starts with that byte.
+ */
 function byteOrderRank(code: number | undefined): number {
   if (code === undefined) return -1
   if (code < 0xdc80 || code > 0xdcff) return code
@@ -213,12 +237,15 @@ function byteOrderRank(code: number | undefined): number {
   return Math.max(minCodePoint, firstCodePoint) - 0.5
 }
 
-/** Something has changed that nobody can put in: what is looked at is asked for again. */
+/**
+ * Marks all pages as stale after a change that cannot be applied in place, so that the visible ones
+ * are reloaded.
+ */
 export const markStale = ({ pages, hasMore }: Listing): Listing => ({
   pages: pages.map((page) => ({ ...page, isStale: true })),
   hasMore,
 })
 
-/** Everything that is here. */
+/** Returns all rows that are currently loaded. */
 export const loadedRows = ({ pages }: Listing): readonly Row[] =>
   pages.flatMap(({ rows }) => rows ?? [])

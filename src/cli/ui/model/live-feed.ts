@@ -1,5 +1,5 @@
-// live.ts: what others change, as it happens: one watch, whose news go to every screen that is
-// open. It also remembers when each revision came, as etcd itself does not know that.
+// `LiveFeed` runs one watch on a cluster and broadcasts the changes in batches to every open UI. It
+// also records when each revision was observed, because etcd stores no timestamps.
 
 import type { Connection } from '../../../connection/connect.js'
 import type { KeyRange } from '../../../connection/key-range.js'
@@ -11,26 +11,31 @@ import type { LiveUpdate, Row } from './protocol.js'
 import { addObservation, downsample, type RevisionObservation } from './revision-times.js'
 import { toRow } from './rows.js'
 
-/** Times that are remembered. */
+/** The maximum number of observations to keep. */
 const maxObservations = 100_000
 
-/** News of one moment come together: more often than this nobody can see them. */
+/**
+ * Changes within this interval are sent as one update, because a user cannot follow faster updates.
+ */
 const batchIntervalMs = 100
 
-/** Of the rows in one piece of news. With more than that a list is read again. */
+/**
+ * The maximum number of rows in one update. Beyond that the update has no rows, and the UI reloads
+ * its list.
+ */
 const maxRowsPerUpdate = 500
 
 export class LiveFeed {
   readonly #clock: Clock
   readonly #listeners = new Set<(liveUpdate: LiveUpdate) => void>()
   readonly #abortController = new AbortController()
-  /** The last one of each key since the last news. Undefined: too many. */
+  /** The latest change of each key since the last update, or undefined if there were too many. */
   #pendingChanges: Map<string, Change> | undefined = new Map()
-  /** When revisions came, since this listens. */
+  /** The times at which revisions were observed since the watch started. */
   observations: RevisionObservation[] = []
-  /** The newest that was heard of. */
+  /** The newest revision that was observed. */
   revision = 0
-  /** Whoever changes something is heard. */
+  /** Whether the watch is established, so that every change is observed. */
   isWatching = false
   #isFlushScheduled = false
 
@@ -38,7 +43,7 @@ export class LiveFeed {
     this.#clock = clock
   }
 
-  /** Follows a range until close(), from behind a revision. */
+  /** Watches `range` for changes after `revision` until `close()` is called. */
   async watch(connection: Connection, range: KeyRange, revision: number): Promise<void> {
     this.revision = revision
     addObservation(this.observations, revision, this.#clock.wall())
@@ -60,12 +65,16 @@ export class LiveFeed {
     }
   }
 
-  /** News until the signal; the first at once. */
+  /**
+   * Yields updates until `signal` is aborted. The first one is yielded immediately and has only the
+   * current revision.
+   */
   async *subscribe(signal: AbortSignal): AsyncGenerator<LiveUpdate, void, undefined> {
     const queue: LiveUpdate[] = [{ revision: this.revision, rows: [] }]
     let wake = (): void => undefined
     const listener = (liveUpdate: LiveUpdate): void => {
-      // Whoever does not read has to look at everything again anyway.
+      // Bound the queue of a slow subscriber by replacing it with one update that requests a full
+      // reload.
       if (queue.length > 10) queue.splice(0, queue.length, { ...liveUpdate, rows: undefined })
       else queue.push(liveUpdate)
       wake()
@@ -90,7 +99,7 @@ export class LiveFeed {
   #recordChange(change: Change): void {
     const { revision, pair: kv } = change
     const time = this.#clock.wall()
-    // Until now there was nothing new.
+    // The previous revision was current until now.
     addObservation(this.observations, this.revision, time)
     addObservation(this.observations, revision, time)
     if (this.observations.length > maxObservations) {

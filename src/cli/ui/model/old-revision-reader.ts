@@ -1,6 +1,6 @@
-// old-revisions.ts: what old revisions take on a running cluster. Only a whole database tells that,
-// so a member is asked for a copy of its own, once, and only when somebody wants it: a follower
-// where there is one, as it has less to do than the leader.
+// `OldRevisionReader` provides the data that shows how much space old revisions use in a running
+// cluster. Only a complete database reveals that, so it downloads a copy from one member, and only
+// at the user's request. It prefers a follower, which has less work than the leader.
 
 import type { Source } from '../../../data/keyspace/source.js'
 import type { CommandContext } from '../../framework/command.js'
@@ -11,7 +11,7 @@ export class OldRevisionReader {
   readonly #ctx: CommandContext
   readonly #members: () => Promise<readonly MemberHealth[]>
   readonly #abortController = new AbortController()
-  /** Undefined: nobody has asked for the copy. */
+  /** The downloaded copy, or undefined if none was requested. */
   source: Promise<Source> | undefined
 
   constructor(ctx: CommandContext, members: () => Promise<readonly MemberHealth[]>) {
@@ -19,7 +19,10 @@ export class OldRevisionReader {
     this.#members = members
   }
 
-  /** What would be read, or has been. */
+  /**
+   * Describes the copy that `download()` would fetch or has fetched. Returns undefined if no member
+   * can provide one.
+   */
   async describeCopy(): Promise<DatabaseCopy | undefined> {
     const member = chooseMember(await this.#members())
     const { name, size, role = '' } = member ?? {}
@@ -27,7 +30,7 @@ export class OldRevisionReader {
     return name === undefined || size === undefined ? undefined : { name, role, size, revision }
   }
 
-  /** A new one takes the place of the one before. */
+  /** Downloads a new copy and closes the previous one. */
   async download(): Promise<void> {
     const previousCopy = this.source
     const copy = this.#fetchCopy()
@@ -57,7 +60,9 @@ export class OldRevisionReader {
   }
 }
 
-/** Learners do not serve their database. */
+/**
+ * Chooses the member to download from. Learners are excluded because they do not serve snapshots.
+ */
 const chooseMember = (members: readonly MemberHealth[]): MemberHealth | undefined => {
   const candidates = members.filter(({ size, role }) => size !== undefined && role !== 'learner')
   return candidates.find(({ role }) => role === 'follower') ?? candidates[0]

@@ -1,6 +1,7 @@
-// plans.ts: changes that somebody wants to make from a screen. Each is a plan: it is shown,
-// checked, carried out as it was shown, and can be undone. A key is written only if it is still
-// what the plan found; what others have changed meanwhile stays.
+// `Planner` makes the changes that a user requests in a UI. Each change first becomes a plan, which
+// is previewed, checked against guards and permissions, and executed exactly as previewed. It can
+// then be undone. A key is written only if it has not changed since the plan was made, so
+// concurrent changes are never overwritten.
 
 import type { Connection } from '../../../connection/connect.js'
 import { type KeyRange, prefixRange } from '../../../connection/key-range.js'
@@ -19,13 +20,16 @@ import { diffValues } from './value.js'
 
 interface PlannerDeps {
   connect(): Promise<Connection>
-  /** The newest state, read anew. */
+  /** Opens the latest state, bypassing the cache. */
   openLatest(): Promise<Source>
   openAt(at: string): Promise<Source>
-  /** Keeps old values, so that an undo outlives the next compaction. */
+  /**
+   * Creates a recorder of old values, so that a write can still be undone after the next
+   * compaction.
+   */
   newUndo(): UndoRecorder
   formatCommand(args: readonly string[]): string
-  /** Of each call. */
+  /** The deadline of each RPC. */
   deadlineMs: number
 }
 
@@ -33,14 +37,14 @@ interface PreparedPlan {
   readonly title: string
   readonly steps: readonly PlannedChange[]
   readonly notes: readonly string[]
-  /** What does the same; of something written, what undoes it. */
+  /** The equivalent tsctl command. For an executed plan, it is the command that undoes it. */
   readonly command: string
 }
 
-/** Plans and writes that are kept, for `write` and `undo`. */
+/** The number of plans kept for `write`, and of executed plans kept for undo. */
 const maxRetained = 20
 
-/** What a plan may hold. For more there is the command. */
+/** The size limits of a plan. Larger changes must be made on the command line. */
 const maxSteps = 20_000
 const maxPlanBytes = 64 * 1024 * 1024
 
@@ -131,7 +135,7 @@ export class Planner {
     return result
   }
 
-  /** What can be undone, the newest first. */
+  /** Returns the writes that can be undone, newest first. */
   undoableWrites(): WriteResult[] {
     return [...this.#writes.values()].map(({ undoableWrites }) => undoableWrites).reverse()
   }
@@ -172,7 +176,8 @@ export class Planner {
       }
       case 'deleteLevel': {
         const { prefix } = intent
-        // Only what stands below, never a name that begins alike.
+        // Delete only the keys inside the directory, never a sibling whose name starts with the
+        // same characters.
         const [range] = directoryRanges({ prefix: argToBytes(prefix), separator }).slice(-1)
         const steps = range === undefined ? [] : await this.#deletionSteps(range)
         const title = `Delete everything below ${prefix}`
@@ -254,11 +259,13 @@ export class Planner {
       ...skippedKeysNote(skippedCounts.extra, ['is newer and stays', 'are newer and stay']),
       ...skippedKeysNote(skippedCounts.leased, ['has a lease and stays', 'have a lease and stay']),
     ]
-    // Without --prune, which looks below the key, too, a rollback leaves what is newer.
+    // `rollback` keeps a key that was created later unless it has `--prune`, which would also
+    // affect the keys below it. Print `del` in that case.
     const deletesKey = key !== undefined && steps.all.some(({ value }) => value === undefined)
     const childRanges = key === undefined ? [] : [prefixRange(argToBytes(`${key}/`))]
     const counts = await Promise.all([now, wanted].map((source) => source.counts(childRanges)))
-    // It takes what is below a name along: below another separator there is nothing.
+    // `rollback` also restores the keys below a key. With a different separator there are none, so
+    // only the key itself is restored.
     const separatorFlags = counts.flat().some(Boolean) ? ['--separator', '//'] : []
     const args = deletesKey
       ? commandArgs(['del'], [key])
@@ -303,13 +310,18 @@ function storeBounded<T>(entries: Map<number, T>, id: number, entry: T): void {
   if (entries.size > maxRetained && oldest !== undefined) entries.delete(oldest)
 }
 
-/** What is left as it is, said of one key or of several. */
+/**
+ * Returns a note about `count` keys that stay unchanged, in the singular or plural, or no note if
+ * `count` is 0.
+ */
 function skippedKeysNote(count: number, [singular, plural]: readonly [string, string]): string[] {
   if (count === 0) return []
   return [count === 1 ? `1 key ${singular}` : `${count} keys ${plural}`]
 }
 
-/** What a source gives lives only until the next batch. */
+/**
+ * Copies the buffers of a change, because those from a source are valid only until its next batch.
+ */
 const copyChange = ({ key, value, before, ...change }: PlannedChange): PlannedChange => ({
   ...change,
   key: Buffer.from(key),
@@ -320,6 +332,7 @@ const copyChange = ({ key, value, before, ...change }: PlannedChange): PlannedCh
 const copyContent = (kv: PlannedChange['before']): PlannedChange['before'] =>
   kv && { value: Buffer.from(kv.value), lease: kv.lease }
 
+/** Collects the changes of a plan, and throws once they exceed the size limits. */
 class StepCollector {
   readonly all: PlannedChange[] = []
   #sizeBytes = 0
@@ -333,7 +346,10 @@ class StepCollector {
   }
 }
 
-/** The API server checks and converts what it stores; a change behind its back does harm. */
+/**
+ * Rejects changes to Kubernetes objects. The API server validates and converts what it stores, so
+ * bypassing it can do damage.
+ */
 function rejectKubernetesObjects(steps: readonly PlannedChange[]): void {
   for (const { key, before, value } of steps) {
     for (const content of [before?.value, value]) {

@@ -1,11 +1,12 @@
-// preview.ts: what a value is, in a word, and how it begins, on one line. Thousands of them are
-// made for a list, so only the beginning of a value is looked at.
+// This module makes the one-line preview of a value: either the start of its text or the name of
+// its type, such as `gzip`. A list needs thousands of previews, so only the start of each value is
+// examined.
 
 import { decodeKubernetesObject, isKubernetesObject } from '../../../data/kubernetes/object.js'
 import { bufferView, isPrintable } from '../../../protocol/etcd/quote.js'
 import type { Preview } from './protocol.js'
 
-/** Of a value, in a list. */
+/** The number of bytes of a value that a preview shows. */
 const previewBytes = 240
 
 const imageFormats: readonly (readonly [type: string, name: string, mark: string])[] = [
@@ -14,7 +15,10 @@ const imageFormats: readonly (readonly [type: string, name: string, mark: string
   ['image/gif', 'GIF image', '47494638'],
 ]
 
-/** Never SVG: that is markup, which may hold a program. */
+/**
+ * Detects an image format by its magic bytes. SVG is deliberately not detected, because it is
+ * markup that can contain scripts.
+ */
 export function detectImageFormat(
   value: Buffer,
 ): readonly [type: string, name: string] | undefined {
@@ -26,7 +30,7 @@ export function detectImageFormat(
   return isWebp ? ['image/webp', 'WebP image'] : undefined
 }
 
-/** What Kubernetes and its users keep secret; encrypted ones say nothing anyway. */
+/** Returns whether `key` is the key of a Kubernetes secret, whose value the UI masks. */
 export const isSecret = (key: Buffer): boolean =>
   /^\/registry\/(secrets|.*\/secrets)\//.test(key.toString('latin1'))
 
@@ -35,12 +39,14 @@ export function previewValue(key: Buffer, value: Buffer): Preview {
   const binaryKind = describeBinary(value)
   if (binaryKind !== undefined) return { text: binaryKind, isDescription: true }
   let end = Math.min(previewBytes, value.length)
-  // Not in the middle of a character.
+  // Do not cut in the middle of a UTF-8 character.
   while (end < value.length && end > 0 && ((value[end] ?? 0) & 0xc0) === 0x80) end--
   return { text: value.toString('utf8', 0, end).replace(/\s+/g, ' ').trim(), isDescription: false }
 }
 
-/** What bytes are that are no text; undefined: they are one. */
+/**
+ * Returns a description of a binary value, such as `PNG image`, or undefined if the value is text.
+ */
 export function describeBinary(value: Buffer): string | undefined {
   if (isKubernetesObject(value)) return kubernetesKind(value)
   if (value.toString('latin1', 0, 8) === 'k8s:enc:') return 'encrypted by Kubernetes'
@@ -60,7 +66,10 @@ function kubernetesKind(value: Buffer): string {
   }
 }
 
-/** Printable but for spacing. The last character may be cut. */
+/**
+ * Returns whether `bytes` consists of printable characters and whitespace. The last character may
+ * be incomplete.
+ */
 export function isText(bytes: Uint8Array): boolean {
   const completeBytes = trimIncompleteCharacter(bufferView(bytes))
   const isWhitespace = (byte: number): boolean => byte === 0x0a || byte === 0x09 || byte === 0x0d

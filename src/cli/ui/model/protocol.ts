@@ -1,149 +1,172 @@
-// protocol.ts: what a screen may ask, and what it gets. The page in the browser asks these
-// questions over HTTP; the answers are what it draws, and leave nothing to be worked out.
+// This module declares the protocol between a UI and a `SourceSession`: the methods that a UI can
+// call, and their results. The web UI calls them over HTTP, and the terminal UI calls them
+// directly. Results are ready to render.
 //
-// Keys travel as text. A byte that is no part of valid UTF-8 is the lone surrogate U+DC00 + byte,
-// as in the words of a command line, so that every key comes back as it was.
+// A source is a cluster, a file or a backup. A directory is a key prefix that ends with `/`.
+//
+// Keys are sent as strings. A byte that is not part of valid UTF-8 is encoded as the lone surrogate
+// U+DC00 + byte, as in command-line arguments, so every key survives a round trip.
 import type { Interval, RevisionObservation } from './revision-times.js'
 
-/** The newest state, or a moment: what stands behind `@` in a source, as `1800`. */
+/**
+ * A point in a source's history, written as it is after `@` in a source: a revision such as `1800`,
+ * or a time. Undefined means the latest state.
+ */
 export type Moment = string | undefined
 
+/** The request/response methods, each with its parameters and its result. */
 export interface Methods {
-  /** What this screen is about; with its first rows, if they are wanted. */
+  /** Describes the source, and includes its first rows if `includeRows` is set. */
   start: { params: { includeRows?: boolean }; result: SessionInfo }
-  /** What else it can be about. */
+  /** Lists the other sources that the UI can switch to. */
   sources: { params: object; result: SourceList }
-  /** Every moment that can be gone to. */
+  /** Returns the revisions that can be viewed, and their times. */
   timeline: { params: object; result: Timeline }
-  /** The revision that there was at a time, and when it came. */
+  /** Resolves a moment to its revision and the time at which that revision was written. */
   moment: { params: { at: string }; result: { revision: number; time: Interval | undefined } }
-  /** The names one level below a prefix that have keys below them. */
+  /** Lists the subdirectories of a prefix. */
   levels: {
     params: { prefix: string; at: Moment }
     result: { names: string[]; isTruncated: boolean }
   }
-  /** Everything on a level, in order; or its last names before one, '' for the very last. */
+  /**
+   * Lists a page of a directory's entries in order. With `before`, it lists the last entries before
+   * that path, or the very last ones if `before` is ''. With `isShort`, one screenful is enough.
+   */
   names: { params: EntriesParams & { isShort?: true; before?: string }; result: EntryPage }
-  /** How many keys there are below each prefix. */
+  /** Counts the keys below each prefix. */
   counts: { params: { prefixes: string[]; at: Moment }; result: { counts: number[] } }
-  /** Keys below a prefix, with the beginnings of their values. */
+  /** Lists a page of the keys below a prefix, with previews of their values. */
   rows: { params: RowsParams; result: RowPage }
-  /** These keys, with the beginnings of their values; null: not there. */
+  /** Returns the given keys with previews of their values. A key that does not exist is null. */
   previews: { params: { keys: string[]; at: Moment }; result: { rows: (Row | null)[] } }
-  /** What was changed last below a prefix. */
+  /** Lists the most recently changed keys below a prefix. */
   recent: { params: { prefix: string }; result: RecentChanges }
-  /** What has changed since a moment below each prefix. */
+  /** Counts the keys below each prefix that were added, changed or deleted since a moment. */
   marks: { params: { prefixes: string[]; at: string }; result: { marks: ChangeCounts[] } }
-  /** One key, whole; undefined: it is not there. */
+  /** Returns the value and metadata of one key, or undefined if it does not exist. */
   value: {
     params: { key: string; at: Moment; isRevealed?: boolean }
     result: ValueDetails | undefined
   }
   history: { params: { key: string }; result: KeyHistory }
-  /** What two moments make of a value. */
+  /** Compares the values of a key at two moments. */
   difference: { params: { key: string; from: string; to: Moment }; result: ValueComparison }
-  /** What the names on a level take. */
+  /** Returns the space that each entry of a directory uses. */
   space: { params: { prefix: string; at: Moment }; result: SpaceUsage }
-  /** The database file of a member; undefined: the source is no cluster. */
+  /** Describes a member's database file. The result is undefined if the source is not a cluster. */
   file: { params: object; result: DatabaseFile | undefined }
-  /** Reads what `copy` of the database file offers: from then on `space` tells of old revisions. */
+  /**
+   * Downloads the copy that `DatabaseFile.copy` describes. After that, `space` also reports the
+   * size of old revisions.
+   */
   oldRevisions: { params: object; result: { revision: number } }
   cluster: { params: object; result: ClusterHealth }
   findings: { params: object; result: { findings: Finding[] } }
   access: { params: object; result: AccessOverview }
-  /** Prepares changes and shows them. Nothing is written yet. */
+  /** Prepares a change and returns its preview without writing anything. */
   plan: { params: ChangeIntent; result: Plan }
-  /** Carries out a plan as it was shown. */
+  /** Executes a plan exactly as it was previewed. */
   write: { params: { plan: number }; result: WriteResult }
 }
 
-/** Questions with many answers, which come as they are found. */
+/** The streaming methods, which deliver their results as they become available. */
 export interface StreamMethods {
-  /** Keys below a prefix whose name or value has the text. */
+  /** Searches below a prefix for keys whose name or value contains the text. */
   find: { params: { prefix: string; text: string; at: Moment }; result: SearchBatch }
-  /** Of a page of `rows`, only what has changed since the moment: each time all so far. */
+  /**
+   * Like `rows`, but returns only keys that changed since the moment. Each result contains all rows
+   * found so far.
+   */
   changes: { params: RowsParams; result: RowPage & { scannedCount: number } }
-  /** What others change, from now on. */
+  /** Streams the changes that clients make from now on. */
   live: { params: object; result: LiveUpdate }
 }
 
-/** The clusters and backups that contexts name. */
+/** The clusters and backups that the user's contexts refer to. */
 export interface SourceList {
-  /** What the screen was started for, where that has no context. */
+  /**
+   * The name of the source that the UI was started with, or undefined if that source is a context.
+   */
   initialSource: string | undefined
   clusters: { name: string; endpoints: string[]; isReadOnly: boolean; protected: string[] }[]
   backups: {
     folder: string
-    /** The cluster that it follows. */
+    /** The name of the context whose cluster is backed up. */
     of: string
-    /** The first and the last time that it knows of; undefined: it cannot be read. */
+    /** The first and last times recorded in the backup, or undefined if it cannot be read. */
     span: Interval | undefined
   }[]
-  /** Why the contexts cannot be read. */
+  /** The error message if the contexts cannot be read. */
   problem: string | undefined
 }
 
 export interface Timeline {
-  /** The first revision that can be looked at, and the last. */
+  /** The first (`oldest`) and last (`newest`) revisions that can be viewed. */
   oldest: number
   newest: number
-  /** Between those: revisions that nobody has any more, both ends included. */
+  /**
+   * The inclusive ranges of revisions between those two that neither the cluster nor the backup
+   * has.
+   */
   gaps: Interval[]
-  /** Revisions of the snapshots of a backup. */
+  /** The revisions of the backup's snapshots. */
   snapshots: number[]
-  /** When revisions came, as far as somebody has listened: see readings.ts. */
+  /** The known times of revisions, as observed by the backup agent or by this session's watch. */
   observations: RevisionObservation[]
-  /** Why the backup of the cluster tells nothing. */
+  /** The error message if the cluster's backup cannot be read. */
   problem: string | undefined
 }
 
+/** The description of a session's source and initial view, which a UI requests first. */
 export interface SessionInfo {
   version: string
-  /** The source, as the head shows it. */
+  /** The name of the source, as shown in the header. */
   name: string
   kind: 'cluster' | 'file'
-  /** What a command that does the same begins with: `tsctl --context prod`. */
+  /** The start of every equivalent command, such as `tsctl --context prod`. */
   command: string
-  /** Its value of `--from`, where the source is no cluster. */
+  /** The value of `--from` in such commands, or undefined if the source is a cluster. */
   from: string | undefined
-  /** Where to begin: a level, or a key on it. */
+  /** The directory to show first. `key` is the key to select in it, if any. */
   prefix: string
   key: string | undefined
   at: Moment
   canWrite: boolean
-  /** Why nothing can be written, whatever the page does. */
+  /** The reason why a guard rejects all writes, if one does. */
   refusal: string | undefined
-  /** Prefixes below which nothing is deleted. */
+  /** The prefixes below which keys cannot be deleted. */
   protected: string[]
   revision: number
-  /** What was changed from here, the newest first. */
+  /** The writes made in this session, newest first. */
   writes: WriteResult[]
   rows?: RowPage | undefined
 }
 
 export interface EntriesParams {
   prefix: string
-  /** Only what stands behind this name. */
+  /** The result starts after this path. */
   after: string | undefined
   at: Moment
 }
 
 export type EntryPage = { names: DirectoryEntry[]; hasMore: boolean }
 
+/** An entry of a directory, which is either a key or a subdirectory. */
 export interface DirectoryEntry {
-  /** The whole path. It ends with the separator when there are keys below it. */
+  /** The full path. That of a directory ends with the separator. */
   path: string
   isDirectory: boolean
 }
 
 export interface RowsParams extends EntriesParams {
-  /** Only keys up to this one. */
+  /** The last key that the result may include. */
   until?: string | undefined
-  /** So many of them are left out. */
+  /** The number of keys to skip. */
   skip?: number
-  /** Those around this key instead, if it is no row of the first page. */
+  /** A key to center the page on, unless it falls within the first page. It overrides `skip`. */
   near?: string | undefined
-  /** A page if it is absent. */
+  /** The maximum number of rows. The default is a full page. */
   max?: number
 }
 
@@ -151,30 +174,37 @@ export interface RowPage {
   rows: Row[]
   hasMore: boolean
   revision: number
-  /** Rows that were left out, and the last one of them; or `after` as it was asked. */
+  /**
+   * The number of skipped rows. `after` is the last skipped key, or the `after` of the request if
+   * none was skipped.
+   */
   skipped: number
   after: string | undefined
 }
 
+/** A key in a list, with a preview of its value. */
 export interface Row {
   key: string
-  /** Of the value. */
+  /** The size of the value in bytes. */
   size: number
-  /** When it was changed last; 0: not known. */
+  /** The revision of the last change, or 0 if it is unknown. */
   revision: number
   isLeased?: boolean
-  /** Undefined: not there any more. */
+  /** The preview of the value, or undefined if the key has been deleted. */
   value: Preview | undefined
-  /** With a moment: what it was then; undefined: not there yet. */
+  /**
+   * When comparing with a moment: the value at that moment, or undefined if the key did not exist
+   * yet.
+   */
   oldValue?: Preview | undefined
-  /** With a moment: what has become of it. */
+  /** When comparing with a moment: how the key has changed since then, if it has. */
   mark?: ChangeKind | undefined
 }
 
 export interface RecentChanges {
-  /** Of all keys there. */
+  /** The total number of keys below the prefix. */
   count: number
-  /** The newest first; none in a level of very many keys. */
+  /** The most recently changed keys, newest first. It is empty for a very large directory. */
   rows: Row[]
 }
 
@@ -182,7 +212,10 @@ export type ChangeKind = 'added' | 'changed' | 'deleted'
 
 export type ChangeCounts = Record<ChangeKind, number>
 
-/** The beginning of a value on one line, or what it is if it is no text. */
+/**
+ * The start of a value on one line. If `isDescription` is set, `text` describes the value instead,
+ * as in `gzip` or `secret`.
+ */
 export interface Preview {
   text: string
   isDescription: boolean
@@ -190,61 +223,74 @@ export interface Preview {
 
 export interface ValueDetails {
   key: string
-  /** `JSON`, `text`, `v1 ConfigMap`, `PNG image`. */
+  /** The type of the value, such as `JSON`, `text`, `v1 ConfigMap` or `PNG image`. */
   kind: string
   size: number
   created: number
   revision: number
   version: number
-  /** `seconds` is what it was granted for; undefined: it is gone. */
+  /** The key's lease. `seconds` is its granted TTL, or undefined if the lease no longer exists. */
   lease: { id: string; seconds: number | undefined } | undefined
-  /** What it says, in lines; undefined: what is stored says as much. */
+  /**
+   * The decoded, multi-line form of a structured value, or undefined if it would add nothing to
+   * `stored`.
+   */
   decoded: string | undefined
-  /** The text that is stored, or a listing of its bytes. */
+  /** The stored text, or a dump of the bytes of a binary value. */
   stored: string
-  /** The same bytes come back when `stored` is written. */
+  /** Whether writing `stored` back produces the same bytes, so that the value can be edited. */
   isText: boolean
-  /** Only the beginning is here. */
+  /** Whether only the start of the value is included. */
   isTruncated: boolean
-  /** It is a secret, and shown when asked for. */
+  /**
+   * Whether the value is withheld because it is a secret. `isRevealed` in the request includes it.
+   */
   isMasked: boolean
-  /** Changed by Kubernetes alone; the command that does it. */
+  /** For an object that only Kubernetes should change, the kubectl command that changes it. */
   managedBy: string | undefined
-  /** A `data:` URL. */
+  /** The value as a `data:` URL, if it is an image. */
   imageUrl: string | undefined
 }
 
 export interface KeyHistory {
-  /** The newest first. */
+  /** The changes, newest first. */
   changes: KeyChange[]
-  /** There are older ones, but no more are shown. */
+  /** Whether older changes exist but are omitted. */
   isTruncated: boolean
-  /** What was before is compacted. */
+  /** Whether earlier changes were lost to compaction. */
   isCompacted: boolean
 }
 
 export interface KeyChange {
   revision: number
-  from: number // Before it. Both can be read, and are the same if nobody knows what was before.
+  // `from` and `to` are readable revisions before and after the change. They are equal if the
+  // earlier state is unknown.
+  from: number 
   to: number
-  /** Milliseconds since 1970, where it is known. */
+  /** The time of the change in milliseconds since the Unix epoch, if it is known. */
   time: number | undefined
-  /** It came by then, and nobody listened for a while before. */
+  /**
+   * Whether `time` is only an upper bound, because the cluster was not observed for a while before
+   * it.
+   */
   isApproximate?: boolean
   isDeletion: boolean
-  /** What it did: `burst 400 → 1200`. */
+  /** A one-line summary of the change, such as `burst 400 → 1200`. */
   summary: string
 }
 
 export interface ValueComparison {
   lines: { mark: ' ' | '+' | '-'; text: string }[]
-  /** Revisions of the value at both ends; 0: not there. */
+  /**
+   * The mod revisions of the key on the old (`from`) and new (`to`) side, or 0 where it does not
+   * exist.
+   */
   from: number
   to: number
 }
 
 export interface SpaceUsage {
-  /** The largest first. */
+  /** The entries of the directory, largest first. */
   names: Usage[]
   rest: Usage
   total: Usage
@@ -254,29 +300,32 @@ export interface DatabaseFile {
   size: number
   inUse: number
   quota: number | undefined
-  /** Undefined: no member can give one now. */
+  /** The copy that can be downloaded, or undefined if no member can provide one now. */
   copy: DatabaseCopy | undefined
 }
 
-/** Of a member: only its whole database tells whose the old revisions are. */
+/**
+ * A copy of a member's database. Only a complete database shows which keys the old revisions belong
+ * to.
+ */
 export interface DatabaseCopy {
   name: string
-  /** `follower`, or `leader` where there is no other. */
+  /** The member's role: `follower`, or `leader` if no follower is available. */
   role: string
-  /** So much is read, and stored here for a while. */
+  /** The number of bytes that are downloaded and stored temporarily on this machine. */
   size: number
-  /** Undefined: it was not read yet. */
+  /** The revision of the copy, or undefined if it has not been downloaded yet. */
   revision: number | undefined
 }
 
 export interface Usage {
-  /** The whole path; empty: names that are too small to be shown. */
+  /** The full path. It is empty for the sum of the entries that are too small to show. */
   name: string
   keyCount: number
   bytes: number
-  /** Undefined: only the present is known. */
+  /** The size of old revisions, or undefined if only current values are known. */
   pastBytes: number | undefined
-  /** Of the names one level below, the largest, and the rest. */
+  /** The largest entries of this directory, followed by the sum of the rest. */
   children?: Usage[]
 }
 
@@ -284,14 +333,14 @@ export interface ClusterHealth {
   verdict: string
   state: 'good' | 'worse' | 'bad'
   members: MemberHealth[]
-  /** Looks at the cluster since the screen was started, the oldest first. */
+  /** The results of polling the cluster since the UI started, oldest first. */
   samples: HealthSample[]
 }
 
 export interface MemberHealth {
   name: string
   address: string
-  /** The first of its addresses for clients, whole. */
+  /** The member's first client URL, in full. */
   url: string
   role: string | undefined
   version: string | undefined
@@ -299,19 +348,26 @@ export interface MemberHealth {
   inUse: number | undefined
   quota: number | undefined
   raftLag: number | undefined
-  roundTripMs: number | undefined // Undefined beside other figures: late, and those are older.
-  warnings: string[] // Although it answers: no leader, a full disk, alarms.
-  /** Why it told nothing. */
+  // If only this is undefined, the member is responding slowly and the other metrics are from an
+  // earlier poll.
+  roundTripMs: number | undefined 
+  // Problems of a member that does respond, such as no leader, a full disk or alarms.
+  warnings: string[] 
+  /** The reason why the member's status is unavailable. */
   problem: string | undefined
 }
 
-/** Of each member by its name; null: it gave no answer. */
+/**
+ * The metrics from one poll. `members` is keyed by member name, and has null for a member that did
+ * not respond.
+ */
 export interface HealthSample {
   time: number
   revision: number | null
   members: Record<string, { roundTripMs: number; raftLag: number; size: number } | null>
 }
 
+/** The result of one check of `tsctl doctor`. */
 export interface Finding {
   step: string
   result: 'ok' | 'warning' | 'failure'
@@ -320,23 +376,30 @@ export interface Finding {
 }
 
 export interface AccessOverview {
-  /** Undefined: this user may not see it, or the source knows none. */
+  /**
+   * Whether authentication is enabled, or undefined if the user may not see that or the source does
+   * not report it.
+   */
   isEnabled: boolean | undefined
   problem: string | undefined
   users: { name: string; roles: string[] }[]
   roles: { name: string; grants: Grant[] }[]
   leases: LeaseSummary[]
-  /** There are more. */
+  /** Whether some users, roles or leases were omitted because there are too many. */
   isTruncated: boolean
 }
 
+/** A role's permission on a key range. */
 export interface Grant {
   canRead: boolean
   canWrite: boolean
-  /** As text: `/app/`, `/a to /b`; empty: everything. */
+  /** The range as text, such as `/app/` or `/a to /b`. It is empty for all keys. */
   range: string
   key: string
-  /** As in a request: empty: the one key; NUL: everything behind the key. */
+  /**
+   * The `range_end`, as in an etcd request: empty for a single key, and NUL for all keys from `key`
+   * on.
+   */
   end: string
 }
 
@@ -348,31 +411,32 @@ export interface LeaseSummary {
   isTruncated: boolean
 }
 
-/** What somebody wants to change. */
+/** A change that the user wants to make. The `plan` method turns it into a `Plan`. */
 export type ChangeIntent =
-  /** `revision` is the one that was shown; 0: the key must not exist. */
+  /** `revision` is the mod revision that the user saw, or 0 if the key must not exist. */
   | { what: 'put'; key: string; value: string; revision: number }
   | { what: 'delete'; key: string }
   | { what: 'deleteLevel'; prefix: string }
-  /** Makes a key, or a level, as it was at a moment. */
+  /** Restores a key or a directory to its state at a moment. */
   | { what: 'putBack'; key: string | undefined; prefix: string; at: string }
   | { what: 'undo'; write: number }
 
+/** The preview of a prepared change. */
 export interface Plan {
-  /** For `write`. */
+  /** The ID to pass to `write`. */
   id: number
   title: string
-  /** The first ones. */
+  /** The first of the planned changes. A large plan lists only some of them. */
   items: PlanItem[]
-  /** Of a single key: what becomes of its value, in lines. */
+  /** The diff of the value, if the plan changes a single key. */
   lines: ValueComparison['lines']
   undoableWrites: number
   deleted: number
-  /** What is left as it is, and why. */
+  /** Notes on which keys stay unchanged, and why. */
   notes: string[]
-  /** Why it is not carried out. */
+  /** The reason why the plan cannot be executed, if there is one. */
   refusal: string | undefined
-  /** What does the same. */
+  /** The equivalent tsctl command. */
   command: string
 }
 
@@ -383,24 +447,28 @@ export interface PlanItem {
 }
 
 export interface WriteResult {
-  /** For `undo`. */
+  /** The ID to pass in an `undo` intent. */
   id: number
   title: string
   undoableWrites: number
   deleted: number
   revision: number
-  /** Keys that somebody else has changed meanwhile, or that this user may not write. */
+  /**
+   * The keys that were skipped because another client changed them or the user may not write them.
+   */
   skippedKeys: { key: string; reason: 'changed' | 'denied' }[]
 }
 
+/** One batch of search results, with the number of keys scanned so far. */
 export interface SearchBatch {
   rows: Row[]
   scannedCount: number
   isDone: boolean
 }
 
+/** A batch of changes that the watch has observed. */
 export interface LiveUpdate {
   revision: number
-  /** Undefined: more than fit here; what is shown has to be asked for again. */
+  /** The changed keys, or undefined if there are too many and the UI must reload what it shows. */
   rows: Row[] | undefined
 }

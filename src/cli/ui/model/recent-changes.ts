@@ -1,5 +1,5 @@
-// recent.ts: what was changed last on a level. Keys are in the order of their names, so all of them
-// have to be looked at: in a large level only the count is told.
+// This module finds the most recently changed keys below a prefix. Keys are ordered by name, so all
+// of them must be scanned. For a large directory only the key count is returned.
 
 import { prefixRange } from '../../../connection/key-range.js'
 import type { Source } from '../../../data/keyspace/source.js'
@@ -10,7 +10,10 @@ import { toRow } from './rows.js'
 const maxScannedKeys = 20_000
 const maxRecentRows = 12
 
-/** What was changed by `oldest` is older than the history. */
+/**
+ * Returns the key count and the latest changes. Keys last changed at or before the revision
+ * `oldest` are omitted, because those changes predate the history.
+ */
 export async function recentChanges(
   source: Source,
   prefix: string,

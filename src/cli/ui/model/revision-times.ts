@@ -1,31 +1,41 @@
-// readings.ts: when revisions were. etcd does not know that, but whoever listens does: at each
-// reading the cluster was seen at a revision, from one time to another. So a revision came between
-// the last sight of the one before it and the first sight of itself:
+// This module estimates when revisions were written. etcd stores no timestamps, but a client that
+// watches the cluster can record an observation for each revision: the first and last time at which
+// it was current. A revision was then written between the end of the previous observation and the
+// start of its own:
 //
 //     revision  48294               48299
-//               23:40 ── 23:44      23:44 ── 23:58       48299 came at 23:44
+//               23:40 ── 23:44      23:44 ── 23:58       48299 was written at 23:44
 //
-// Pure, and free of Node: the page in the browser uses it, too.
+// The module is pure and uses no Node APIs, because the web UI also runs it in the browser.
 
-/** The cluster was at this revision when it was seen first and last; milliseconds since 1970. */
+/**
+ * The first and last time at which the cluster was observed at `revision`, in milliseconds since
+ * the Unix epoch.
+ */
 export interface RevisionObservation {
   readonly revision: number
   readonly from: number
   to: number
 }
 
-/** Between two times something happened; both are the same where it is known exactly. */
+/**
+ * An inclusive range of times or revisions. For the time of an event, both ends are equal if it is
+ * known exactly.
+ */
 export interface Interval {
   readonly from: number
   readonly to: number
 }
 
-/** A person would call less the same time. */
+/** An interval up to this long is presented to the user as an exact time. */
 const exactTimeToleranceMs = 60_000
 
 export const isApproximate = ({ from, to }: Interval): boolean => to - from > exactTimeToleranceMs
 
-/** Adds what was seen at a time. They come in order; a clock that was set back is not believed. */
+/**
+ * Records that the cluster was at `revision` at `time`. An observation that is out of order, as
+ * after the clock was set back, is ignored.
+ */
 export function addObservation(
   observations: RevisionObservation[],
   revision: number,
@@ -37,7 +47,10 @@ export function addObservation(
   else observations.push({ revision, from: time, to: time })
 }
 
-/** So many that a picture of them loses nothing. Between those that stay less is known. */
+/**
+ * Reduces the observations to about `maxCount`, evenly spaced by revision. The times of the
+ * revisions between them become less precise.
+ */
 export function downsample(
   observations: readonly RevisionObservation[],
   maxCount: number,
@@ -54,7 +67,10 @@ export function downsample(
   })
 }
 
-/** When a revision came; undefined: nobody listened yet. */
+/**
+ * Returns the interval in which `revision` was written, or undefined if the observations do not
+ * cover it.
+ */
 export function revisionTime(
   observations: readonly RevisionObservation[],
   revision: number,
@@ -64,7 +80,9 @@ export function revisionTime(
   return before && after && { from: before.to, to: after.from }
 }
 
-/** Where the first reading of the revision, or of a later one, stands. */
+/**
+ * Returns the index of the first observation of `revision` or a later revision, by binary search.
+ */
 function lowerBound(observations: readonly RevisionObservation[], revision: number): number {
   let [low, high] = [0, observations.length]
   while (low < high) {

@@ -1,5 +1,6 @@
-// rows.ts: the keys below a prefix, a page at a time, each with the beginning of its value; with a
-// moment, what it was then and what it is now.
+// This module reads the rows of a key list, each a key with a preview of its value. It lists the
+// keys below a prefix a page at a time, optionally compared with a past revision, and it searches
+// them for a text.
 
 import { type KeyRange, openEnd, prefixRange } from '../../../connection/key-range.js'
 import { compareSources, type Difference, mergeByKey } from '../../../data/keyspace/compare.js'
@@ -11,10 +12,16 @@ import { previewValue } from './preview.js'
 import type { Row, RowPage, RowsParams, SearchBatch, StreamMethods } from './protocol.js'
 import { seekToOffset } from './seek.js'
 
-/** Of the values that are read for a page. A page of large ones has fewer rows. */
+/**
+ * The maximum total size of the values read for one page. A page of large values therefore has
+ * fewer rows.
+ */
 const maxPageBytes = 16 * 1024 * 1024
 
-/** As they are now; with `older`, beside what they were then. */
+/**
+ * Returns a page of the current keys. If `older` is given, each row also has the value in that
+ * source, and deleted keys are included.
+ */
 export async function listRows(
   { older, now }: { older: Source | undefined; now: Source },
   params: RowsParams,
@@ -58,7 +65,10 @@ export async function listRows(
 const differenceSizeBytes = ({ before, after }: Difference): number =>
   (before?.sizeBytes ?? 0) + (after?.sizeBytes ?? 0)
 
-/** A page of what differs, as far as it was found. Among many keys that takes a while. */
+/**
+ * Streams a page of the keys that differ between two sources. Comparing many keys is slow, so the
+ * rows found so far are yielded periodically.
+ */
 export async function* streamChangedRows(
   { older, now }: { older: ComparableSource; now: ComparableSource & Pick<Source, 'revision'> },
   params: RowsParams,
@@ -88,7 +98,10 @@ export async function* streamChangedRows(
   yield buildPage(false)
 }
 
-/** Where the page begins, by the numbers of the source that has more keys there. */
+/**
+ * Finds the position at which the page starts. Offsets refer to whichever source has more keys in
+ * the range.
+ */
 async function findPageStart(sources: readonly Source[], range: KeyRange, params: RowsParams) {
   const { near, skip = 0, max = maxPageRows } = params
   if (near === undefined && skip === 0) return { range, skip: 0, skipped: 0 }
@@ -97,7 +110,8 @@ async function findPageStart(sources: readonly Source[], range: KeyRange, params
     sources.map(async (source) => (await source.counts([precedingRange]))[0] ?? 0),
   )
   const count = Math.max(...counts)
-  // Not at the edge of the page. And if others have deleted all that would be on it: the last one.
+  // Center the page on `near`. If `skip` is past the end because keys were deleted, use the last
+  // page.
   const centeredSkip = count < max ? 0 : count - max / 2
   const clampedSkip = skip < count ? skip : Math.max(0, count - max)
   const skipped = near === undefined ? clampedSkip : centeredSkip
@@ -105,7 +119,7 @@ async function findPageStart(sources: readonly Source[], range: KeyRange, params
   return { ...(await seekToOffset(source, { range, skip: skipped })), skipped }
 }
 
-/** What is left of the keys below the prefix. */
+/** Returns the range of the keys below `prefix`, narrowed by `after` and `until`. */
 function requestedKeyRange({ prefix, after, until }: Omit<RowsParams, 'at'>): KeyRange {
   const { key, range_end: end } = prefixRange(argToBytes(prefix))
   const keyAfter = (name: string): Buffer => Buffer.concat([argToBytes(name), openEnd])
@@ -145,13 +159,16 @@ export function changeKindOf({ before, after }: Pick<Difference, 'before' | 'aft
   return after === undefined ? 'deleted' : 'changed'
 }
 
-/** A screen shows no more; a search with so many answers wants more words. */
+/** The maximum number of matches. A search with more matches than this should be refined. */
 const maxMatches = 500
 
-/** Between two words on how far the search is. */
+/** The interval between progress reports. */
 const progressIntervalMs = 250
 
-/** Looks at names and values, capital letters or not. */
+/**
+ * Streams the keys below `prefix` whose name or value contains `text`. The match ignores case if
+ * `text` is ASCII.
+ */
 export async function* searchRows(
   source: Source,
   { prefix, text }: { prefix: string; text: string },
@@ -180,11 +197,14 @@ export async function* searchRows(
   yield { rows, scannedCount, isDone: true }
 }
 
-/** Bytes are compared as latin1, so that a text is found among bytes that are none, too. */
+/**
+ * Returns a matcher for `text`. Bytes are compared as latin1, so that text is also found inside
+ * binary values.
+ */
 function createTextMatcher(text: string): (kv: KeyValueView, nameOffset: number) => boolean {
   const needle = argToBytes(text)
   const pattern = needle.toString('latin1').replace(/[.*+?^${}()|[\]\\]/g, '\\$&')
-  // Letters beyond ASCII are several bytes, of which no other letter is made by a flag.
+  // A non-ASCII letter consists of several bytes, which the `i` flag cannot fold correctly.
   const isAscii = needle.every((byte) => byte < 0x80)
   const regex = new RegExp(pattern, isAscii ? 'i' : '')
   const containsText = (data: Buffer): boolean => regex.test(data.toString('latin1'))

@@ -1,17 +1,23 @@
-// screen-error.ts: why a screen gets no answer as things stand: a key that somebody has changed
-// meanwhile, a moment that is gone. The words are for the person in front of it.
+// A `ScreenError` reports why a request from a UI cannot be served, for example because another
+// client has changed a key or a revision has been compacted. Its message is shown to the user.
 import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
 
 export class ScreenError extends Error {
   override readonly name = 'ScreenError'
 
-  /** The cluster did not get to answer: the same question may have one in a moment. */
+  /**
+   * Whether a retry may succeed, because the cause is something other than a rejection by the
+   * cluster.
+   */
   get isTransient(): boolean {
     return this.cause !== undefined && !isRejection(this.cause)
   }
 }
 
-/** As gRPC calls what a user may not do, or what is wrong with their name or password. */
+/**
+ * The gRPC status codes for invalid credentials and missing permissions: INVALID_ARGUMENT,
+ * PERMISSION_DENIED and UNAUTHENTICATED.
+ */
 const rejectionStatuses: ReadonlySet<number> = new Set([3, 7, 16])
 
 const isRejection = (error: unknown): boolean =>

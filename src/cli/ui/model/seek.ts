@@ -1,30 +1,39 @@
-// place.ts: where a row of a large level is. Keys have no numbers, but every source can count the
-// keys of a range, most of them without reading any. So the range is cut into parts, and the part
-// that has the row is cut again:
+// This module finds the key at a given offset in a large range. Keys have no index, but every
+// source can count the keys in a range, and most can do so without reading them. The range is
+// therefore split into subranges, and the one that contains the offset is split again:
 //
 //     /a/0000 … /a/9999, row 7,250      /a/0 … /a/6    7,000 keys
-//                                       /a/7           1,000 keys: it is among these
+//                                       /a/7           1,000 keys: contains the row
 import { type KeyRange, openEnd, prefixEnd } from '../../../connection/key-range.js'
 import type { Source } from '../../../data/keyspace/source.js'
 
 type CountableSource = Pick<Source, 'pairs' | 'counts'>
 
-/** What is left of a range, and how many of its first keys are still to be left out. */
+/** A position, given as a key range and the number of keys to skip at its start. */
 export interface RangePosition {
   readonly range: KeyRange
   readonly skip: number
 }
 
-/** So many keys are read faster than they are counted. */
+/** Up to this many keys, reading and skipping them is faster than counting further. */
 const maxKeysToSkip = 500
 
-/** Of the first key: its other bytes have their turn with the next one. */
+/**
+ * The maximum number of bytes of the first key that one round splits on. Later bytes are handled in
+ * the next round.
+ */
 const maxBytesPerRound = 64
 
-/** Of names that are all alike for longer than that, the rest is read. */
+/**
+ * The maximum number of rounds. If keys share a longer prefix than these rounds cover, the
+ * remaining keys are read and skipped.
+ */
 const maxRounds = 16
 
-/** The last key that is left out is still in the range: whoever reads it knows what is behind. */
+/**
+ * Returns an equivalent position with few keys left to skip. The last skipped key stays inside the
+ * range, so that the caller reads it and knows which key precedes the page.
+ */
 export async function seekToOffset(
   source: CountableSource,
   position: RangePosition,
@@ -33,7 +42,8 @@ export async function seekToOffset(
   for (let round = 0; skip > maxKeysToSkip && round < maxRounds; round++) {
     const first = await firstKey(source, range)
     if (first === undefined) break
-    // By how much of its beginning a key shares with the first one: the most stands first.
+    // First split by the length of the prefix that a key shares with the first key. Keys that share
+    // the most sort first.
     const sharedBytes = commonPrefixLength(range)
     const firstKeyPrefix = first.subarray(0, sharedBytes + maxBytesPerRound)
     const prefixEnds = Array.from(firstKeyPrefix.subarray(sharedBytes), (_, index) =>
@@ -45,7 +55,7 @@ export async function seekToOffset(
       { range: afterFirstKey, skip: skip - 1 },
       prefixEnds,
     ))
-    // By the next byte: sixteen values together, and then each.
+    // Then split by the next byte: first in groups of sixteen values, and then by single values.
     for (const step of [16, 1]) {
       if (skip <= maxKeysToSkip) break
       const stem = range.key.subarray(0, -1)
@@ -60,7 +70,7 @@ export async function seekToOffset(
   return { range: { ...position.range, key: range.key }, skip }
 }
 
-/** Of all keys of a range, as far as its ends tell. */
+/** Returns the length of the prefix that all keys in the range share, judging by its bounds. */
 function commonPrefixLength({ key, range_end: end }: KeyRange): number {
   let index = 0
   while (!end.equals(openEnd) && index < key.length && key[index] === end[index]) index++
@@ -72,7 +82,10 @@ async function firstKey(source: CountableSource, range: KeyRange): Promise<Buffe
   return undefined
 }
 
-/** The part that has the wanted one, of those between the cuts. */
+/**
+ * Splits the range at `splitKeys` and returns the position within the subrange that contains the
+ * offset.
+ */
 async function narrowToSubrange(
   source: CountableSource,
   { range, skip }: RangePosition,

@@ -1,5 +1,5 @@
-// local-reads.ts: the context of a command for a cluster that has no majority. Nobody can confirm
-// there what is the newest, but each member still answers with what it has.
+// This module wraps a `CommandContext` so that its reads are serializable. A cluster without a
+// quorum cannot serve linearizable reads, but each member can still respond from its local state.
 
 import type { Connection } from '../../../connection/connect.js'
 import type { CommandContext } from '../../framework/command.js'

@@ -1,5 +1,6 @@
-// desks.ts: a desk for each source that a screen has gone to: the one that it was started for, the
-// clusters of the user's contexts, and their backups.
+// A `SessionPool` keeps one `SourceSession` for each source that the UI has opened. A source is the
+// one that the UI was started with, the cluster of one of the user's contexts, or the backup of
+// such a cluster.
 
 import { contextForCluster } from './cluster-context.js'
 import { ScreenError } from './screen-error.js'
@@ -8,14 +9,15 @@ import { listSources } from './sources.js'
 
 export interface SessionPool {
   /**
-   * The name of a context, or the folder of a backup; undefined: what the screen was started for.
-   * @throws ScreenError for everything else: a screen opens no files that nobody has named
+   * Returns the session for a context name or a backup directory, or for the initial source if
+   * `source` is undefined. Any other value throws a `ScreenError`, so that the UI cannot open files
+   * that the user has not configured.
    */
   get(source: string | undefined): Promise<SourceSession>
   close(): Promise<void>
 }
 
-/** Each looks after its cluster. */
+/** The maximum number of open sessions. Each one keeps polling its cluster. */
 const maxOpenSessions = 8
 
 export function createSessionPool(deps: Omit<SessionDeps, 'sources'>): SessionPool {
@@ -31,11 +33,12 @@ export function createSessionPool(deps: Omit<SessionDeps, 'sources'>): SessionPo
       return { ...(await listSources(ctx)), initialSource: home }
     },
   }
-  /** The one asked last stands last. */
+  /** The open sessions, with the most recently used one last. */
   const sessions = new Map<string | undefined, Promise<SourceSession>>()
   return {
     get(name) {
-      // The same by its name: there it may write.
+      // The name of the initial context maps to the initial session, which is the only one that may
+      // write.
       const source = name === initialContextName ? undefined : name
       const session =
         sessions.get(source) ?? depsForSource(initialDeps, source).then(createSourceSession)
@@ -44,7 +47,8 @@ export function createSessionPool(deps: Omit<SessionDeps, 'sources'>): SessionPo
       session.catch(() => sessions.delete(source))
       for (const [oldestSource, oldestSession] of sessions) {
         if (sessions.size <= maxOpenSessions) break
-        // What was written from the first one can be undone as long as the screen is there.
+        // The initial session is never evicted, so that its writes can be undone for as long as the
+        // UI runs.
         if (oldestSource === undefined) continue
         sessions.delete(oldestSource)
         oldestSession.then((evicted) => evicted.close()).catch(() => undefined)
@@ -65,7 +69,7 @@ async function depsForSource(
 ): Promise<SessionDeps> {
   if (source === undefined) return initialDeps
   const { clusters, backups } = await listSources(initialDeps.ctx)
-  // --write is for the cluster that the command names, and for no other.
+  // `--write` applies only to the cluster that was named on the command line.
   const deps = { ...initialDeps, path: '', at: undefined, canWrite: false }
   if (clusters.some(({ name }) => name === source)) {
     return {

@@ -1,6 +1,6 @@
-// places.ts: the source that a screen is about, at any moment. Sources stay open while they are
-// looked at: a file is opened once for each revision, and the newest state is read anew when
-// somebody has written.
+// `SourceCache` opens one source (a cluster, a file or a backup) at any moment, that is, at a past
+// revision or time or in its latest state. Recently used moments stay open, so a file is opened
+// once for each revision. The latest state of a cluster is reopened after a write.
 import path from 'node:path'
 import type { Source } from '../../../data/keyspace/source.js'
 import type { SourceSpec } from '../../../data/keyspace/source-spec.js'
@@ -13,33 +13,44 @@ import type { Moment } from './protocol.js'
 import { ScreenError } from './screen-error.js'
 import { withSerializableReads } from './serializable-reads.js'
 
-/** Looked at in turn: now, then, and the two ends of a comparison. */
+/**
+ * The maximum number of open sources: the latest state, one past moment, and the two sides of a
+ * comparison.
+ */
 const maxOpenSources = 4
 
 interface SourceCacheDeps {
   readonly ctx: CommandContext
-  /** Without a moment. Undefined: the cluster of `ctx`. */
+  /**
+   * The source, without a revision or time. If it is undefined, the source is the cluster of `ctx`.
+   */
   readonly spec: SourceSpec | undefined
   readonly live: Pick<LiveFeed, 'revision' | 'isWatching'>
-  /** A key or a prefix that this user may read; they may have no right to others. */
+  /** A key or prefix that the user may read. The user may have no permission for other keys. */
   readonly path: string
-  /** The cluster has no majority. */
+  /** Returns whether the cluster has lost its quorum. */
   hasNoQuorum(): boolean
 }
 
 export class SourceCache {
   readonly #deps: SourceCacheDeps
-  /** The one looked at last stands last. */
+  /** The open sources, with the most recently used one last. */
   readonly #sources = new Map<Moment, Promise<Source>>()
   #usesSerializableReads = false
-  /** Of a backup: its first and its last file. */
+  /**
+   * The names of a backup's first and last files and the size of the last one. It changes whenever
+   * the backup grows or is pruned.
+   */
   #backupFingerprint: string | undefined
 
   constructor(deps: SourceCacheDeps) {
     this.#deps = deps
   }
 
-  /** Now is at least as new as what the screen has heard of. */
+  /**
+   * Returns the source at `moment`. The latest state is at least as new as the last revision that
+   * the live feed observed.
+   */
   async at(moment: Moment): Promise<Source> {
     const { spec, live, hasNoQuorum } = this.#deps
     if (hasNoQuorum() !== this.#usesSerializableReads) {
@@ -52,13 +63,16 @@ export class SourceCache {
     return isCurrent ? source : this.reopenLatest()
   }
 
-  /** Read anew, whatever is known. */
+  /** Reopens the latest state, even if the cached one seems current. */
   async reopenLatest(): Promise<Source> {
     await this.#evict([undefined])
     return this.#getOrOpen(undefined)
   }
 
-  /** A backup goes on while it is looked at. What a snapshot file has stays. */
+  /**
+   * Clears the cache if the backup has changed, since a backup keeps growing while it is viewed. A
+   * snapshot file never changes.
+   */
   async refreshIfBackupChanged(): Promise<void> {
     const { spec, ctx } = this.#deps
     if (spec?.kind !== 'path') return
@@ -70,7 +84,10 @@ export class SourceCache {
     this.#backupFingerprint = fingerprint
   }
 
-  /** The cluster has compacted an old revision, and its backup may have it. */
+  /**
+   * Closes all sources so that they are reopened on demand. A revision that the cluster has
+   * compacted may then be found in its backup.
+   */
   async clear(): Promise<void> {
     await this.#evict([...this.#sources.keys()])
   }
@@ -87,7 +104,7 @@ export class SourceCache {
     source.catch(() => this.#sources.delete(moment))
     for (const oldest of this.#sources.keys()) {
       if (this.#sources.size <= maxOpenSources) break
-      // Somebody may be reading it still: what they get is an error, and they ask again.
+      // A request may still be reading this source. It then fails, and the UI retries it.
       this.#evict([oldest]).catch(() => undefined)
     }
     return source
@@ -96,8 +113,8 @@ export class SourceCache {
   async #open(ctx: CommandContext, moment: Moment): Promise<Source> {
     const { spec, path: readablePath } = this.#deps
     const source = await openCommandSource(ctx, specAtMoment(spec, moment))
-    // The first answer of a cluster tells the revision; without one it is asked for a key that not
-    // everybody may read.
+    // A cluster source takes its revision from its first response. Without this read it would
+    // request a key that the user may not be allowed to read.
     if (spec === undefined && readablePath !== '') await source.get([argToBytes(readablePath)])
     return source
   }

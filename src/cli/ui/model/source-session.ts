@@ -1,5 +1,7 @@
-// desk.ts: everything that a screen can ask about one source, in one place: the page of `tsctl ui`
-// draws the answers, and so does a screen in the terminal. Nothing here knows how they look.
+// A `SourceSession` implements the UI protocol (`Methods` and `StreamMethods`) for one source,
+// which is a cluster, a snapshot file, a data directory or a backup. The web UI (`tsctl ui`) and
+// the terminal UI (`tsctl browse`) both render its results; this module knows nothing about their
+// presentation.
 
 import { prefixRange } from '../../../connection/key-range.js'
 import type { Source } from '../../../data/keyspace/source.js'
@@ -33,31 +35,37 @@ import { TimelineLoader } from './timeline-loader.js'
 import { compareVersions, loadKeyHistory, loadValueDetails } from './value.js'
 
 export interface SessionDeps {
-  /** About the cluster that is looked at, if it is one. */
+  /** The command context. If the source is a cluster, the context targets that cluster. */
   readonly ctx: CommandContext
-  /** A file or a folder, without a moment; undefined: the cluster. */
+  /**
+   * The file or directory to read, without a revision or time. If it is undefined, the source is
+   * the cluster.
+   */
   readonly file: (SourceSpec & { kind: 'path' }) | undefined
-  /** A key or a prefix to begin with. */
+  /** The key or prefix to show first. */
   readonly path: string
-  /** A moment to begin with. */
+  /** The moment (a revision or a time) to show first. */
   readonly at: Moment
   readonly version: string
   readonly canWrite: boolean
-  /** Says how the members are, each time it is called. */
+  /** Creates a function that polls the status of the members each time it is called. */
   createHealthPoller(ctx: CommandContext): () => Promise<HealthPoll>
+  /** Runs the checks of `tsctl doctor`. */
   findings(ctx: CommandContext): Promise<readonly Finding[]>
-  /** Where else a screen can go. */
+  /** Lists the other sources that the UI can switch to. */
   sources(): Promise<SourceList>
 }
 
+/** One handler for each request/response method of the UI protocol. */
 export type MethodHandlers = {
-  /** Aborted when nobody waits for the answer any more. */
+  /** `signal` is aborted when the caller no longer needs the result. */
   readonly [Q in keyof Methods]: (
     params: Methods[Q]['params'],
     signal?: AbortSignal,
   ) => Promise<Methods[Q]['result']>
 }
 
+/** One handler for each streaming method of the UI protocol. */
 export type StreamHandlers = {
   readonly [S in keyof StreamMethods]: (
     params: StreamMethods[S]['params'],
@@ -71,10 +79,16 @@ export interface SourceSession {
   close(): Promise<void>
 }
 
-/** More than most windows show; the others come after the first picture. */
+/**
+ * The number of rows that `start` returns, which is more than most windows show. The rest is loaded
+ * after the first render.
+ */
 const initialRowCount = 100
 
-/** Asks nobody anything by itself: a cluster that does not answer now may do so later. */
+/**
+ * Creates a session without waiting for the source, because a cluster that is unreachable now may
+ * respond later.
+ */
 export function createSourceSession(deps: SessionDeps): SourceSession {
   const { ctx, file } = deps
   const isCluster = file === undefined
@@ -99,7 +113,8 @@ export function createSourceSession(deps: SessionDeps): SourceSession {
       initialInfo = undefined
       throw error
     })
-    // Everybody waits for this answer, and the first look is a moment old.
+    // The first call blocks the whole UI and has only just read the revision, so it is not read
+    // again.
     const revision = isFirst ? info.revision : await (await cache.at(undefined)).revision()
     return { ...info, revision, writes: (await planner)?.undoableWrites() ?? [] }
   }
@@ -110,14 +125,16 @@ export function createSourceSession(deps: SessionDeps): SourceSession {
         const info = await start()
         const { prefix, key: near, at } = info
         const params = { prefix, near, after: undefined, at, max: initialRowCount }
-        // What is wrong with them is said to whoever asks for them.
+        // An error is ignored here. The UI then requests the rows itself and receives the error
+        // there.
         const rows = includeRows && keyMethods.rows(params).catch(() => undefined)
         return { ...info, rows: (await rows) || undefined }
       },
       sources: () => deps.sources(),
       ...keyMethods,
       async space({ prefix, at }) {
-        // A copy of the database knows more than the cluster tells.
+        // Prefer the database copy if there is one: unlike the cluster's API, it shows the size of
+        // old revisions.
         const copy = at === undefined ? await oldRevisionReader?.source : undefined
         return loadSpaceUsage(copy ?? (await cache.at(at)), prefix)
       },
@@ -141,7 +158,7 @@ export function createSourceSession(deps: SessionDeps): SourceSession {
   }
 }
 
-/** What takes long is answered little by little. */
+/** Returns the handlers of slow queries, which stream their results incrementally. */
 function keyStreamHandlers(
   ctx: CommandContext,
   cache: SourceCache,
@@ -154,7 +171,8 @@ function keyStreamHandlers(
       }),
     changes: (params) =>
       streamWithDiagnosis(ctx, async function* () {
-        // Finds the moment in the backup if the cluster has forgotten it.
+        // Reading one row first makes the cache switch to the backup if the cluster has compacted
+        // this moment.
         const { prefix, after, at } = params
         await keyMethods.rows({ prefix, after, at, max: 1 })
         const sources = { older: await cache.at(params.at), now: await cache.at(undefined) }
@@ -180,7 +198,8 @@ function keyHandlers(
       return { revision, time: await timeline.timeOfRevision(revision) }
     },
     async levels({ prefix, at }) {
-      // Names that came after the moment, or have gone since, are there with what became of them.
+      // List both states, so that directories created or deleted since the moment appear with their
+      // changes.
       const sources = at === undefined ? [await now()] : [await cache.at(at), await now()]
       return listSubdirectories(sources, prefix)
     },
@@ -226,7 +245,10 @@ function keyHandlers(
   }
 }
 
-/** Reads once more where a cluster or a backup has just forgotten what it was asked for. */
+/**
+ * Wraps handlers so that each retries once with reopened sources if the cluster has just compacted
+ * the revision or the backup has just removed a file.
+ */
 function withReopenRetry<A extends Partial<MethodHandlers>>(cache: SourceCache, handlers: A): A {
   return wrapHandlers(handlers, async (invoke) => {
     try {
@@ -242,7 +264,7 @@ function withReopenRetry<A extends Partial<MethodHandlers>>(cache: SourceCache, 
   })
 }
 
-/** An error comes with what is behind it, as on the command line. */
+/** Wraps handlers so that their errors carry the same diagnosis as on the command line. */
 function withDiagnosis(ctx: CommandContext, handlers: MethodHandlers): MethodHandlers {
   return wrapHandlers(handlers, (invoke) =>
     invoke().catch((error) => throwWithDiagnosis(error, ctx)),
@@ -264,14 +286,14 @@ async function throwWithDiagnosis(error: unknown, ctx: CommandContext): Promise<
   if (error instanceof ScreenError) throw error
   const { explainError } = await import('../../framework/explain-error.js')
   const diagnosis = (await explainError(error, ctx).catch(() => '')).trim()
-  // Its own words say enough.
+  // The message of an `EtcdError` is clear enough when there is no diagnosis.
   const etcdMessage = error instanceof EtcdError ? error.message : ''
   throw diagnosis + etcdMessage === ''
     ? error
     : new ScreenError(diagnosis || etcdMessage, { cause: error })
 }
 
-/** The same questions, each asked through `around`. */
+/** Returns the same handlers, with each call passed through `wrapper`. */
 function wrapHandlers<A extends Partial<MethodHandlers>>(
   handlers: A,
   wrapper: (invoke: () => Promise<unknown>) => Promise<unknown>,
@@ -280,7 +302,7 @@ function wrapHandlers<A extends Partial<MethodHandlers>>(
     const invoke = handler as (...args: unknown[]) => Promise<unknown>
     return [name, (...args: unknown[]) => wrapper(() => invoke(...args))]
   })
-  // Each answer stays what it was.
+  // The cast is safe because wrapping does not change the signature of a handler.
   return Object.fromEntries(entries) as A
 }
 
@@ -319,13 +341,13 @@ const fileHandlers = {
   oldRevisions: async () => rejectRequest('a file always shows its old revisions'),
 }
 
-/** What may not change anything has no way to do it. */
+/** A read-only session gets these handlers, so it has no code path that writes. */
 const readOnlyHandlers = {
   plan: async () => rejectRequest('this screen is read-only'),
   write: async () => rejectRequest('this screen is read-only'),
 }
 
-/** Loaded for the first change: the first keys do not wait for it. */
+/** Loads the planner lazily for the first change, so that it does not delay the first keys. */
 async function loadPlanner({ ctx }: SessionDeps, cache: SourceCache): Promise<Planner> {
   const [{ Planner: Plans }, { createUndoRecorder }] = await Promise.all([
     import('./planner.js'),
@@ -402,7 +424,10 @@ const isKey = async (source: Source, path: string): Promise<boolean> =>
 const withTrailingSlash = (path: string): string =>
   path === '' || path.endsWith('/') ? path : `${path}/`
 
-/** Of everything, or of what this user may read. */
+/**
+ * Starts watching all keys. If that watch ends, as it does for a user who may not read all keys,
+ * the initial prefix is watched instead.
+ */
 function startWatching(
   live: LiveFeed,
   ctx: CommandContext,
@@ -413,6 +438,6 @@ function startWatching(
     await live.watch(connection, prefixRange(Buffer.alloc(0)), initialInfo.revision)
     await live.watch(connection, prefixRange(argToBytes(initialInfo.prefix)), initialInfo.revision)
   }
-  // Without news a page is older than it could be, and still right.
+  // A failed watch is not fatal: without live updates the UI may be stale, but it is still correct.
   watch().catch(() => undefined)
 }

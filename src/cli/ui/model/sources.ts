@@ -1,5 +1,5 @@
-// sources.ts: what a screen can go to: the clusters that the user has contexts for, and the backups
-// that those name.
+// This module lists the sources that a UI can switch to: the clusters of the user's contexts, and
+// the backups that those contexts refer to.
 import type { CommandContext } from '../../framework/command.js'
 import { readContexts } from '../../framework/contexts/file.js'
 import { locateContextsFile } from '../../framework/contexts/location.js'

@@ -1,4 +1,5 @@
-// space.ts: what the names on a level take, with the largest names below each, for a picture.
+// This module computes the data of the space view: how much space each entry of a directory uses,
+// together with the largest children of each entry, for drawing a treemap.
 
 import { type EntryUsage, measureDirectory } from '../../../data/keyspace/directory-usage.js'
 import { childPrefix } from '../../../data/keyspace/key-directory.js'
@@ -6,11 +7,11 @@ import type { Source } from '../../../data/keyspace/source.js'
 import { argToBytes, bytesToArg } from '../../framework/argument.js'
 import type { SpaceUsage, Usage } from './protocol.js'
 
-/** On one level of the picture. Smaller names could not be seen. */
+/** The maximum number of top-level entries. Smaller ones would be too small to see. */
 const maxEntries = 300
 const maxChildren = 80
 
-/** A lone name in a name is no level of its own, so some more are read than are shown. */
+/** A directory with a single subdirectory is collapsed, so more levels are read than are shown. */
 const maxDepth = 5
 
 type UsageTree = Usage & { children: UsageTree[] }
@@ -39,7 +40,7 @@ export async function loadSpaceUsage(
   return { names, rest: remainingUsage(total, names), total }
 }
 
-/** What is left of a sum. */
+/** Returns the usage that remains of `total` after subtracting `entries`. */
 function remainingUsage(total: Usage, entries: readonly Usage[]): Usage {
   const remainder = (metric: (usage: Usage) => number): number =>
     entries.reduce((sum, entry) => sum - metric(entry), metric(total))
@@ -54,7 +55,9 @@ function remainingUsage(total: Usage, entries: readonly Usage[]): Usage {
 const parentPath = (name: string): string =>
   name.slice(0, name.replace(/\/$/, '').lastIndexOf('/') + 1)
 
-/** With one level below it: the first that has more than one name. */
+/**
+ * Reduces a tree to one level of children, taken from the first depth that has more than one entry.
+ */
 function pruneTree(tree: UsageTree): Usage {
   let node = tree
   for (

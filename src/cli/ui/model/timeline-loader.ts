@@ -1,6 +1,6 @@
-// timeline.ts: every moment that can be gone to, as one thing: the revisions that the cluster still
-// has, those that its backup has, and when they were. The backup is looked at again after a while,
-// as it goes on.
+// `TimelineLoader` combines the revisions that a cluster still has, those in its backup, and their
+// known times into one timeline. It rereads the backup periodically, because the backup keeps
+// growing.
 
 import { CompactedError } from '../../../connection/errors.js'
 import { openEnd } from '../../../connection/key-range.js'
@@ -19,17 +19,19 @@ import {
   revisionTime,
 } from './revision-times.js'
 
-/** More than the widest ruler has places. */
+/**
+ * The maximum number of observations to send, which exceeds the pixel width of the widest timeline.
+ */
 const maxObservations = 2000
 
 const backupCacheMs = 10_000
 
 interface TimelineDeps {
   readonly isCluster: boolean
-  /** What may be a backup; undefined: there is none. */
+  /** The path that may hold a backup, or undefined if there is none. */
   readonly folder: string | undefined
   readonly live: Pick<LiveFeed, 'observations'>
-  /** A key or a prefix that this user may read. */
+  /** A key or prefix that the user may read. */
   readonly path: string
 }
 
@@ -69,7 +71,7 @@ export class TimelineLoader {
     }
   }
 
-  /** The first revision that the source itself has. */
+  /** Returns the oldest revision that the source itself has, not counting its backup. */
   async #oldestRevision(source: Source): Promise<number> {
     if (!this.#deps.isCluster) return (await source.oldestRevision?.()) ?? source.revision()
     const connection = await this.#ctx.connect()
@@ -77,7 +79,8 @@ export class TimelineLoader {
     const { path } = this.#deps
     const key = path === '' ? openEnd : argToBytes(path)
     try {
-      // A look at one key costs nothing; a watch from the beginning may read the whole history.
+      // Try a read of one key first. It is cheap, whereas a watch from revision 1 may read the
+      // whole history.
       await connection.kv.range({ key, count_only: true, revision: '1' }, callOptions)
       return 1
     } catch (error) {
@@ -120,14 +123,16 @@ export class TimelineLoader {
     const { folder, isCluster } = this.#deps
     const noBackup = { times: noBackupTimes, observations, problem: undefined }
     if (folder === undefined) return noBackup
-    // Most clusters have none, and the first keys do not wait for it.
+    // These modules are loaded lazily: most clusters have no backup, and the first keys should not
+    // wait for them.
     const [{ isBackup }, { readBackupTimes }] = await Promise.all([
       import('../../../data/keyspace/backup-source.js'),
       import('../../../data/keyspace/backup-times.js'),
     ])
     try {
       if (!(await isBackup(folder, this.#ctx.files))) {
-        // A snapshot file, or the directory of a member, is no backup and complete without one.
+        // A snapshot file or a data directory is not a backup and does not need one, so this is not
+        // an error.
         if (!isCluster) return noBackup
         throw new Error('it is not there')
       }
@@ -141,7 +146,7 @@ export class TimelineLoader {
   }
 }
 
-/** The oldest first; what touches is one. */
+/** Sorts ranges of revisions and merges those that overlap or are adjacent. */
 function mergeRanges(ranges: readonly Interval[]): Interval[] {
   const merged: Interval[] = []
   for (const range of [...ranges].sort((a, b) => a.from - b.from)) {

@@ -1,6 +1,7 @@
-// scale.ts: every moment that can be gone to, on a line from the oldest revision to the newest:
-// what stands where, what is written below it, and where the keys lead. A place is a pixel or a
-// column of a terminal. Pure, and free of Node: the page in the browser uses it, too.
+// This module computes the geometry of the timeline, a line from the oldest viewable revision to
+// the newest. It converts between revisions and positions, chooses the labels, and finds the
+// targets of keyboard navigation. A position is a pixel or a terminal column. The module is pure
+// and uses no Node APIs, because the web UI also runs it in the browser.
 
 import { formatNumber, formatTime } from './format.js'
 import type { Timeline } from './protocol.js'
@@ -14,7 +15,7 @@ import {
 export interface TimelineScale {
   readonly oldest: number
   readonly newest: number
-  /** Places before the first revision, and behind the last one. */
+  /** The position of the oldest revision. `length` is the distance from there to the newest one. */
   readonly offset: number
   readonly length: number
 }
@@ -24,7 +25,7 @@ export const positionOf = (
   revision: number,
 ): number => offset + ((revision - oldest) / Math.max(1, newest - oldest)) * length
 
-/** The revision at a place; a change that is as good as pointed at is what is meant. */
+/** Returns the revision at `position`, snapping to one of `changes` if it is close enough. */
 export function revisionAt(
   scale: TimelineScale,
   position: number,
@@ -51,7 +52,10 @@ function nearest(revisions: readonly number[], target: number): number | undefin
   return best
 }
 
-/** The next change in a direction, else the end of the line. */
+/**
+ * Returns the revision of the next change in the direction `step`, or the end of the timeline if
+ * there is none.
+ */
 export function nextChange(
   { oldest, newest }: Pick<TimelineScale, 'oldest' | 'newest'>,
   { at, changes, step }: { at: number; changes: readonly number[]; step: 1 | -1 },
@@ -63,7 +67,10 @@ export function nextChange(
   return Math.max(oldest, ...changesAhead)
 }
 
-/** Each place once, so that a hundred thousand changes are no more than the line is long. */
+/**
+ * Returns the distinct positions of `revisions`, so that the number of marks is bounded by the
+ * length of the line.
+ */
 export const distinctPositions = (
   scale: TimelineScale,
   revisions: readonly number[],
@@ -81,8 +88,8 @@ interface Label {
 }
 
 /**
- * What is written below the line, as far as there is room: times where they are known, revisions
- * elsewhere. `width` is that of the longest label, with its distance.
+ * Returns as many labels as fit below the line: times where they are known, and revisions
+ * elsewhere. `width` is that of the longest label, including its spacing.
  */
 export function timelineLabels(
   scale: TimelineScale,
@@ -104,7 +111,8 @@ export function timelineLabels(
     labels.push({ revision, text })
   }
   const firstTimedRevision = firstObservation?.revision ?? scale.newest + 1
-  // Two of them on the way to the first time would say no more than one.
+  // Omit revision labels if the part of the line before the first known time is narrower than one
+  // label.
   const isShort =
     positionOf(scale, Math.min(firstTimedRevision, scale.newest)) - scale.offset < width
   for (const candidate of isShort ? [] : roundRevisions(scale)) {
@@ -126,12 +134,12 @@ export function timelineLabels(
   return labels
 }
 
-/** Behind the line there is room for the end of a label. */
+/** The distance by which a label may extend past the end of the line. */
 const labelOverhang = 30
 
 const hourOf = (time: number): number => Math.floor(time / 3_600_000)
 
-/** Round revisions, six at most. */
+/** Returns about six evenly spaced revisions that are round numbers. */
 function roundRevisions({ oldest, newest }: TimelineScale): readonly number[] {
   const steps = Array.from({ length: 14 }, (_, zeros) =>
     [1, 2, 5].map((multiple) => multiple * 10 ** zeros),
@@ -143,13 +151,13 @@ function roundRevisions({ oldest, newest }: TimelineScale): readonly number[] {
   return revisions
 }
 
-/** `14:05`; `by 14:05` where nobody listened for a while before. */
+/** Formats the time of a revision as `14:05`, or as `by 14:05` if only an upper bound is known. */
 export function formatRevisionTime(interval: Interval, now: number): string {
   const text = formatTime(interval.to, now)
   return isApproximate(interval) ? `by ${text}` : text
 }
 
-/** A moment as short as can be: its time, or else the revision. */
+/** Formats a revision briefly: as its time if that is known, and otherwise as its number. */
 export function formatMoment(
   at: string,
   { observations }: Pick<Timeline, 'observations'>,
@@ -159,7 +167,10 @@ export function formatMoment(
   return time === undefined ? `revision ${at}` : formatRevisionTime(time, now)
 }
 
-/** Moments that people ask for, as far as they are known. */
+/**
+ * Returns shortcuts to commonly wanted moments, such as "An hour ago", as far as the timeline
+ * covers them.
+ */
 export function momentShortcuts(
   { oldest, newest, observations }: Pick<Timeline, 'oldest' | 'newest' | 'observations'>,
   now: number,

@@ -1,4 +1,5 @@
-// value.ts: one key, whole: what its value is, what it says, what is stored, and who may change it.
+// This module loads what the UIs show about a single key: its decoded and stored value with
+// metadata, its history, and the diff between two of its versions.
 
 import type { Source } from '../../../data/keyspace/source.js'
 import type { KeyValueView } from '../../../protocol/etcd/key-value-view.js'
@@ -9,10 +10,13 @@ import { describeBinary, detectImageFormat, isSecret, isText } from './preview.j
 import type { KeyChange, KeyHistory, ValueComparison, ValueDetails } from './protocol.js'
 import { type Interval, isApproximate } from './revision-times.js'
 
-/** Of a value on a screen. Further down nobody reads; `get` has it all. */
+/** The maximum number of bytes of a value to display. `tsctl get` prints all of it. */
 const maxDisplayedBytes = 256 * 1024
 
-/** As a picture, and as what can be edited: etcd takes requests of 1.5 MiB. */
+/**
+ * The maximum size of a value that is sent in full, as an image or for editing. etcd accepts
+ * requests of up to 1.5 MiB.
+ */
 const maxCompleteBytes = 1.5 * 1024 * 1024
 
 export async function loadValueDetails(
@@ -43,7 +47,7 @@ export async function loadValueDetails(
   const displayedBytes = value.subarray(0, maxDisplayedBytes)
   const isCompleteText = isText(value) && value.length <= maxCompleteBytes
   const stored = isCompleteText ? value.toString() : renderDecodedValue(Buffer.from(displayedBytes))
-  // Only what is whole can be read as an object.
+  // A truncated value cannot be parsed as an object.
   const object = isTruncated ? undefined : decodeValue(value)
   const isObject = typeof object === 'object' && object !== null
   const imageFormat = value.length <= maxCompleteBytes ? detectImageFormat(value) : undefined
@@ -64,7 +68,7 @@ async function loadLease({ lease }: KeyValueView, source: Source): Promise<Value
   return { id: hexId(String(lease)), seconds }
 }
 
-/** Older ones are in `tsctl history`. */
+/** The maximum number of changes to return. `tsctl history` shows older ones. */
 const maxChanges = 200
 
 export async function loadKeyHistory(
@@ -95,7 +99,8 @@ export async function loadKeyHistory(
   const changesWithBounds = latestChanges.map((change, index): KeyChange => {
     const { revision } = change
     if (revision > oldest) return { ...change, from: Math.max(1, revision - 1), to: revision }
-    // What it left is there until the next change.
+    // The state before this change is unavailable, but its result can be read at the last revision
+    // before the next change.
     const lastRevision = (latestChanges[index - 1]?.revision ?? newest + 1) - 1
     return { ...change, from: lastRevision, to: lastRevision }
   })
@@ -106,7 +111,9 @@ const timeFields = (interval: Interval | undefined): Pick<KeyChange, 'time' | 'i
   return { time: interval?.to, ...(interval && isApproximate(interval) && { isApproximate: true }) }
 }
 
-/** As lines, decoded where a value says more than its bytes. */
+/**
+ * Returns the line diff of two values, decoding structured values first. It is empty for a secret.
+ */
 export async function diffValues(
   key: Buffer,
   before: Buffer | undefined,

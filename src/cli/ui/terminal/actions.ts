@@ -1,4 +1,5 @@
-// actions.ts: what each key does. The letters are those of the page of `tsctl ui`.
+// This module defines what each key does in the terminal UI, as pure functions from a state to the
+// next state. The shortcuts match those of the web UI (`tsctl ui`).
 
 import { parentDirectory } from '../model/format.js'
 import type { ChangeIntent, Moment } from '../model/protocol.js'
@@ -15,21 +16,24 @@ import {
   unloadedList,
 } from './state.js'
 
-/** What is done once, and not as long as it is needed. */
+/**
+ * A side effect that runs once. In contrast, the data that the UI needs for rendering is derived
+ * from the state.
+ */
 export type Effect =
   | { readonly do: 'plan'; readonly intent: ChangeIntent }
   | { readonly do: 'write'; readonly plan: number }
-  /** In the user's editor. */
+  /** Opens the value in the user's editor. */
   | { readonly do: 'edit'; readonly key: string; readonly value: string; readonly revision: number }
   | { readonly do: 'copy'; readonly text: string }
-  /** Another cluster or backup; undefined: the one that the screen was started for. */
+  /** Switches to another cluster or backup, or to the initial source if `source` is undefined. */
   | { readonly do: 'open'; readonly source: string | undefined }
   | { readonly do: 'redraw' | 'suspend' | 'quit' }
 
-/** The next state; with something to do, both. */
+/** The next state, optionally with an effect to run. */
 export type Transition = State | readonly [State, Effect]
 
-/** For the box behind `?`. */
+/** The shortcuts and their descriptions, for the help that `?` opens. */
 export const shortcutHelp: readonly (readonly [keys: string, what: string])[] = [
   ['j k ↓ ↑', 'next, previous; Page and g G for more'],
   ['Enter →', 'into a level, into a value'],
@@ -89,7 +93,10 @@ function handleSourceListKey(state: State, index: number, key: string): Transiti
   return index < names.length ? [closedState, { do: 'open', source: names[index] }] : state
 }
 
-/** In the order in which they are listed; undefined: what the screen was started for. */
+/**
+ * Returns the sources in the order in which they are listed. Undefined stands for the initial
+ * source.
+ */
 function sourceNames(state: State): readonly (string | undefined)[] {
   const { result } = cachedResult(state, 'sources', {})
   if (result === undefined) return []
@@ -110,7 +117,7 @@ function handleMovementKey(state: State, key: string): State | undefined {
     pagedown: height,
     ' ': height,
     pageup: -height,
-    // As in pagers and in vi.
+    // These keys work as in pagers and in vi.
     'ctrl-f': height,
     'ctrl-d': height,
     'ctrl-b': -height,
@@ -142,7 +149,7 @@ function handleMovementKey(state: State, key: string): State | undefined {
   if (state.view === 'keys' && state.focus === 'history') {
     return moveChangeSelection(state, step)
   }
-  // view.ts knows how many lines there are, and stops at the last.
+  // The renderer clamps the offset, because only it knows the number of lines.
   const scroll = Math.max(0, Math.min(1e6, state.scroll + step))
   return { ...state, scroll }
 }
@@ -231,7 +238,10 @@ const selectedValue = (state: State) => {
   return cachedResult(state, 'value', { key, at: state.at, isRevealed: state.revealedKey === key })
 }
 
-/** One step: the comparison, the pane, the search, the moment, the view. */
+/**
+ * Handles Esc by leaving one thing: the view, the comparison, the pane, the search or the moment,
+ * in that order.
+ */
 function goBack(state: State): State {
   if (state.view !== 'keys') return withView(state, 'keys')
   if (state.comparedMoment !== undefined) return { ...state, comparedMoment: undefined, scroll: 0 }
@@ -251,14 +261,17 @@ function leavePane(state: State): State {
   if (state.view !== 'keys') return withView(state, 'keys')
   if (state.focus !== 'list') return { ...state, focus: 'list', scroll: 0 }
   const entry = selectedEntry(state)
-  // What was found is shown where it stands.
+  // Leaving a search shows the selected match in its own directory.
   if (state.search !== undefined && entry !== undefined) return goToPath(state, entry.path)
   return state.prefix === ''
     ? state
     : openDirectory(state, parentDirectory(state.prefix), state.prefix)
 }
 
-/** What was read before is there at once, and read again if it has changed. */
+/**
+ * Opens a directory and selects `targetPath` in it. Cached entries are shown immediately, and are
+ * reloaded if they have changed.
+ */
 function openDirectory(state: State, prefix: string, targetPath?: string): State {
   const { result } = cachedResult(state, 'names', { prefix, after: undefined, at: state.at })
   const names = result?.names ?? []
@@ -284,7 +297,9 @@ const withMoment = (state: State, moment: Moment): State => {
   }
 }
 
-/** From the list into the changes, and on. */
+/**
+ * Moves the focus to the history or, if it is already there, moves the selection by `step` changes.
+ */
 function stepThroughHistory(state: State, step: number): State {
   if (selectedKey(state) === undefined) return state
   if (state.focus !== 'history')
@@ -337,7 +352,7 @@ function handlePromptKey(state: State, input: Prompt, key: string): Transition {
   if (key === 'enter') return submitPrompt({ ...state, input: undefined }, input)
   const next = applyEditingKey(input, key)
   if (next !== undefined) return { ...state, input: next }
-  // The names of other keys are longer than one character.
+  // The names of special keys are longer than one character, so this inserts only printable ones.
   return [...key].length === 1 ? insertText(state, input, key) : state
 }
 
@@ -364,7 +379,7 @@ function submitPrompt(state: State, { what, text, key }: Prompt): Transition {
 
 function submitSearch(state: State, text: string): State {
   if (text === '') return { ...state, search: undefined }
-  // Keys mostly begin with a slash, and words that somebody looks for do not.
+  // Keys usually start with a slash and search terms do not, so such text is treated as a path.
   if (text.startsWith('/'))
     return text.endsWith('/') ? openDirectory(state, text) : goToPath(state, text)
   const search = { text, rows: [], scannedCount: 0, isDone: false }

@@ -1,19 +1,21 @@
-// keyboard.ts: what comes from the terminal, as events: keys by their names, text that was pasted,
-// the mouse. Node's readline knows the keys; it does not know the mouse, whose reports are taken
-// out before.
+// This module decodes terminal input into events: named keys, pasted text and mouse actions. Node's
+// readline decodes keys but not mouse reports, so those are extracted first.
 //
 //     ESC [ < 0 ; 12 ; 3 M        button 0 pressed at column 12, row 3
-//     ESC [ < 65 ; 12 ; 3 M       the wheel, down
-//     ESC [ 200~ … ESC [ 201~     pasted
+//     ESC [ < 65 ; 12 ; 3 M       wheel down
+//     ESC [ 200~ … ESC [ 201~     pasted text
 import { emitKeypressEvents, type Interface, type Key } from 'node:readline'
 import { PassThrough } from 'node:stream'
 import type { Event } from './update.js'
 
-/** Switches on the mouse, with places beyond column 223, and marks around what is pasted. */
+/** Enables mouse reporting, SGR coordinates (needed beyond column 223) and bracketed paste. */
 export const enableInputReports = '\x1b[?1000h\x1b[?1006h\x1b[?2004h'
 export const disableInputReports = '\x1b[?2004l\x1b[?1006l\x1b[?1000l'
 
-/** How long an Esc may be the beginning of another key. Terminals send a key in one piece. */
+/**
+ * How long to wait for the rest of an escape sequence after Esc. It can be short, because terminals
+ * send a key in one chunk.
+ */
 const escapeTimeoutMs = 30
 
 // biome-ignore lint/suspicious/noControlCharactersInRegex: mouse reports start with ESC.
@@ -21,11 +23,11 @@ const mouseReportPattern = /\x1b\[<(\d+);(\d+);(\d+)([Mm])/g
 
 const [wheelUp, wheelDown] = [64, 65]
 
-/** Takes pieces of input, and tells what they mean. */
+/** Returns a function that takes chunks of input and passes the decoded events to `emit`. */
 export function createInputDecoder(emit: (event: Event) => void): (chunk: Uint8Array) => void {
   const keyStream = new PassThrough()
   let pasteBuffer: string | undefined
-  // Only this field of an interface is looked at.
+  // `emitKeypressEvents` needs only this field of a readline `Interface`.
   const readlineStub: Interface = Object.create(null, {
     escapeCodeTimeout: { value: escapeTimeoutMs },
   })
@@ -39,7 +41,8 @@ export function createInputDecoder(emit: (event: Event) => void): (chunk: Uint8A
     else emit({ what: 'key', key: keyName(text, key) })
   })
   return (chunk) => {
-    // A character for each byte: what is pasted comes in pieces that may end within a character.
+    // Decode as latin1, one character per byte, because a chunk of pasted text may end inside a
+    // UTF-8 character.
     const input = Buffer.from(chunk)
       .toString('latin1')
       .replace(mouseReportPattern, (_, button, column, row, terminator) => {
@@ -54,11 +57,12 @@ export function createInputDecoder(emit: (event: Event) => void): (chunk: Uint8A
   }
 }
 
-/** Letters as they are typed, everything else by a name. */
+/** Returns a printable character as it was typed, and any other key by its name. */
 function keyName(text: string | undefined, { name, ctrl, sequence = '' }: Key): string {
   if (ctrl === true) return `ctrl-${name}`
   if (name === 'return' || name === 'enter') return 'enter'
-  // `space` and the letters have names, too, and capital letters have the same as small ones.
+  // Prefer the text to readline's name, which is `space` for a space and the same for upper- and
+  // lowercase letters.
   const isPrintable = text !== undefined && [...text].length === 1 && text >= ' ' && text !== '\x7f'
   return isPrintable ? text : (name ?? sequence)
 }

@@ -1,24 +1,24 @@
-// layout.ts: how a terminal of some size is divided.
+// This module divides a terminal of a given size into the areas of the terminal UI:
 //
-//     prod   3 of 3 members well   revision 1759                 head
-//     names              │ the value under the cursor             height lines
+//     prod   3 of 3 members well   revision 1759                 header
+//     entries            │ the value under the cursor            panes (`height` lines)
 //     ───────────────────┴──────────────────────────
-//     tsctl get /app/mode                                         what does the same
-//     / find   e edit   …                                         keys, a question, what is typed
+//     tsctl get /app/mode                                        equivalent command
+//     / find   e edit   …                                        shortcuts, message or prompt
 import type { TerminalSize } from './state.js'
 
 export interface Layout {
-  /** Lines of the panes. */
+  /** The height of the panes in lines. */
   readonly height: number
   readonly listColumns: number
-  /** The first column of the value, from zero. */
+  /** The zero-based column at which the value pane starts. */
   readonly valueStartColumn: number
   readonly valueColumns: number
-  /** Both panes are there at once. */
+  /** Whether both panes are shown side by side. */
   readonly isSplit: boolean
 }
 
-/** Of a screen with both panes. */
+/** The minimum terminal width for showing both panes. */
 const minSplitColumns = 80
 
 const headerAndFooterLines = 4
@@ -45,13 +45,19 @@ export function computeLayout({ columns, rows }: TerminalSize): Layout {
   }
 }
 
-/** Lines of the value pane that the changes take: at most a third, more for who reads them. */
+/**
+ * Returns how many lines of the value pane the history takes: at most a third, or half if it has
+ * the focus.
+ */
 export function historyHeight(height: number, changeCount: number, isFocused: boolean): number {
   const maxLines = Math.max(2, Math.floor(isFocused ? height / 2 : height / 3))
   return changeCount === 0 ? 0 : Math.min(changeCount + 1, maxLines)
 }
 
-/** The first line on the screen, so that the cursor is on it and nothing moves without need. */
+/**
+ * Returns the index of the first visible line, scrolling as little as possible to keep the cursor
+ * visible.
+ */
 export const scrollTopFor = (
   { index, top }: { index: number; top: number },
   height: number,

@@ -1,5 +1,5 @@
-// list-pane.ts: the names on a level, or what a search has found: how many keys are below a name,
-// and how the value of a key begins.
+// This module renders the left pane of the terminal UI: the entries of a directory or the results
+// of a search. A subdirectory is shown with its key count, and a key with a preview of its value.
 
 import { formatCount, formatNumber } from '../model/format.js'
 import type { DirectoryEntry, Row } from '../model/protocol.js'

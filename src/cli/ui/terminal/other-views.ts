@@ -1,5 +1,5 @@
-// other-views.ts: the screens beside that of the keys: what takes the space, how the members are,
-// who may do what.
+// This module renders the views of the terminal UI other than the keys view: space usage, cluster
+// health, access control, and the list of sources.
 
 import { formatCount, formatDuration, formatNumber, formatSize } from '../model/format.js'
 import type {
@@ -30,7 +30,10 @@ export function renderOtherView(state: State): readonly StyledLine[] {
   }
 }
 
-/** Clusters of the contexts, and their backups; `at` is under the cursor. */
+/**
+ * Renders the clusters of the user's contexts and their backups, with the cursor on
+ * `selectedIndex`.
+ */
 export function sourceLines(state: State, selectedIndex: number): readonly StyledLine[] {
   return renderResult(
     cachedResult(state, 'sources', {}),
@@ -101,7 +104,7 @@ function memberLine(member: MemberHealth): StyledLine {
 
 const sparklineSamples = 60
 
-/** Writes a second, and how long the slowest member took to answer. */
+/** Renders sparklines of the writes per second and of the slowest member's response time. */
 function sparklines(samples: readonly HealthSample[]): StyledLine[] {
   const recentSamples = samples.slice(-sparklineSamples - 1)
   const writes = recentSamples.slice(1).map(({ revision, time }, index) => {
@@ -137,7 +140,7 @@ function sparkline(
   if (last === undefined) return [['faint', 'not known yet']]
   const largest = Math.max(...values.map((value) => value ?? 0))
   const bars = values.map((value) => {
-    // A member that is away leaves a gap, not a zero.
+    // A missing sample leaves a gap instead of being drawn as zero.
     if (value === undefined) return ' '
     return blocks[Math.round((value / Math.max(largest, 1e-9)) * (blocks.length - 1))]
   })

@@ -1,7 +1,8 @@
-// typing.ts: the line on which something is typed: a search, a moment, the name of a key.
+// This module implements line editing for the prompt of the terminal UI, in which the user types a
+// search, a moment (a revision or time), or a new key and its value.
 import type { Prompt, State } from './state.js'
 
-/** Longer values are for the editor. */
+/** The maximum length of the input. Longer values must be entered in the editor. */
 const maxInputLength = 4096
 
 export const createPrompt = (what: Prompt['what'], text = '', key?: string): Prompt => ({
@@ -11,7 +12,7 @@ export const createPrompt = (what: Prompt['what'], text = '', key?: string): Pro
   ...(key !== undefined && { key }),
 })
 
-/** With more text where the cursor is. A line feed would end the line. */
+/** Inserts text at the caret. Line breaks become spaces, because the prompt is a single line. */
 export function insertText(state: State, input: Prompt, insertion: string): State {
   const { text, caret } = input
   const added = insertion.replace(/[\r\n]+/g, ' ').slice(0, maxInputLength - text.length)
@@ -23,6 +24,10 @@ export function insertText(state: State, input: Prompt, insertion: string): Stat
   return { ...state, input: next }
 }
 
+/**
+ * Applies an editing key such as Backspace or Left. Returns undefined if `key` is not an editing
+ * key.
+ */
 export function applyEditingKey(input: Prompt, key: string): Prompt | undefined {
   const { text, caret } = input
   const [before, after] = [text.slice(0, caret), text.slice(caret)]
@@ -35,7 +40,7 @@ export function applyEditingKey(input: Prompt, key: string): Prompt | undefined 
     ...input,
     caret: Math.max(0, Math.min(text.length, to)),
   })
-  // Some characters are two units of a string.
+  // A surrogate pair is one character but two UTF-16 code units.
   const previousLength = /[\ud800-\udbff][\udc00-\udfff]$/.test(before) ? 2 : 1
   const nextLength = /^[\ud800-\udbff][\udc00-\udfff]/.test(after) ? 2 : 1
   switch (key) {

@@ -1,6 +1,6 @@
-// needs.ts: what the source has to be asked so that the screen can be drawn. It follows from the
-// state alone: nobody has to remember what is under way, and an answer that came too late is not
-// looked at.
+// This module derives the queries that the terminal UI needs for rendering. They follow from the
+// state alone, so the state does not track requests in flight, and a result that arrives too late
+// is simply not used.
 import type { DirectoryEntry, KeyChange } from '../model/protocol.js'
 import { computeLayout } from './layout.js'
 import {
@@ -12,17 +12,22 @@ import {
   selectedEntry,
 } from './state.js'
 
-/** The next page is asked for when the cursor is so near to the end. */
+/**
+ * The next page is requested when the cursor is within this many entries of the end of the list.
+ */
 const prefetchEntries = 300
 
-/** Names that are kept of one level. Behind them a path or a search leads on. */
+/**
+ * The maximum number of entries loaded for one directory. Later ones can be reached by path or by
+ * search.
+ */
 const maxListEntries = 100_000
 
-/** All that is still to be asked, the most urgent first. */
+/** Returns the queries that have no up-to-date result, the most urgent first. */
 export function pendingQueries(state: State): Query[] {
   return requiredQueries(state).filter((query) => {
     const cached = state.results.get(queryKey(query))
-    // A list that is to be read needs its names again, although they were answered before.
+    // A list that is not loaded needs its entries again, even if a result for them is cached.
     const isList = query.method === 'names' && !state.list.isLoaded
     return cached === undefined || cached.isStale || (isList && cached.problem === undefined)
   })
@@ -54,7 +59,7 @@ function pageQueries({ list, prefix, at, cursor, search, results }: State): Quer
   const { names, hasMore, isLoaded, after, targetPath, shouldJumpToEnd } = list
   if (!isLoaded) {
     if (shouldJumpToEnd) return [{ method: 'names', params: { prefix, after, at, before: '' } }]
-    // The first picture, and nothing in particular is looked for.
+    // For the first render, one screenful is enough unless a particular key must be selected.
     const isShort = results.size === 0 && targetPath === undefined
     return [{ method: 'names', params: { prefix, after, at, ...(isShort && { isShort }) } }]
   }
@@ -69,7 +74,10 @@ function pageQueries({ list, prefix, at, cursor, search, results }: State): Quer
   return [{ method: 'names', params: { prefix, after: last.path, at } }]
 }
 
-/** The value under the cursor and its past, or what stands below a name. */
+/**
+ * Returns the queries for the selection: the value and history of a key, or the entries of a
+ * directory.
+ */
 function selectionQueries(state: State): Query[] {
   const { at, comparedMoment, revealedKey } = state
   const entry = selectedEntry(state)
@@ -89,14 +97,20 @@ function selectionQueries(state: State): Query[] {
   return queries
 }
 
-/** Of the change that is looked at: what was there before it, and after it. */
+/**
+ * Returns the revisions before and after the selected change, or undefined unless the history has
+ * the focus.
+ */
 export function selectedChangeBounds(state: State): { from: string; to: string } | undefined {
   const change = selectedChange(state)
   if (state.focus !== 'history' || change === undefined) return undefined
   return { from: String(change.from), to: String(change.to) }
 }
 
-/** New changes come above it, and it stays. */
+/**
+ * Returns the index of the selected change. The state identifies it by revision, so it stays
+ * selected when newer changes arrive.
+ */
 export function selectedChangeIndex(
   { selectedRevision }: State,
   changes: readonly KeyChange[],
@@ -111,7 +125,7 @@ export function selectedChange(state: State): KeyChange | undefined {
   return result?.changes[selectedChangeIndex(state, result.changes)]
 }
 
-/** Names are looked at together, always in the same groups, so that scrolling asks for few. */
+/** Entries are queried in fixed groups of this size, so that scrolling causes few requests. */
 const groupSize = 64
 
 export interface EntryGroup {
@@ -119,6 +133,10 @@ export interface EntryGroup {
   readonly keys: string[]
 }
 
+/**
+ * Returns the paths in the query group that contains the entry at `index`, divided into directories
+ * and keys.
+ */
 export function groupAt(names: readonly DirectoryEntry[], index: number): EntryGroup {
   const first = index - (index % groupSize)
   const group = names.slice(first, first + groupSize)
@@ -127,10 +145,10 @@ export function groupAt(names: readonly DirectoryEntry[], index: number): EntryG
   return { directories: paths(true), keys: paths(false) }
 }
 
-/** How many keys names have, and how values begin, for what is on the screen. */
+/** Returns the queries for the key counts and value previews of the visible entries. */
 function summaryQueries(state: State): Query[] {
   const { at, cursor, size, search } = state
-  // What a search has found came with its values.
+  // Search results already include their previews.
   if (search !== undefined) return []
   const names = listedEntries(state)
   const last = Math.min(names.length, cursor.top + computeLayout(size).height) - 1

@@ -1,5 +1,6 @@
-// answers.ts: what has been answered, and what others have changed since, becomes a part of the
-// state. Nothing moves under the reader's eyes: names come and go in their places.
+// This module merges query results, failures and live updates into the state of the terminal UI.
+// Entries are inserted and removed in place and the cursor stays on its entry, so the list does not
+// jump while the user reads it.
 import { compareKeys } from '../model/listing.js'
 import type { DirectoryEntry, EntryPage, LiveUpdate } from '../model/protocol.js'
 import { computeLayout, scrollTopFor } from './layout.js'
@@ -14,16 +15,19 @@ import {
   unloadedList,
 } from './state.js'
 
-/** Answers that are kept. The oldest were for what is long off the screen. */
+/**
+ * The maximum number of cached results. The oldest ones belong to content that is no longer on the
+ * screen.
+ */
 const maxCachedResults = 80
 
 export function withResult(state: State, query: Query, result: unknown): State {
-  // Only the first page is looked for again: when somebody comes back to a level.
+  // Only the first page of a directory is cached, for when the user returns to it.
   const isLaterPage = query.method === 'names' && query.params.after !== undefined
   const results = isLaterPage ? state.results : cacheResult(state, { query, result })
   const next = { ...state, results }
   if (query.method === 'counts' && query.params.at === undefined) {
-    // A level is there as long as keys are below it.
+    // A directory exists only while it contains keys, so remove those whose count is 0.
     const { counts } = result as { counts: readonly number[] }
     const removedPaths = new Set(query.params.prefixes.filter((_, at) => counts[at] === 0))
     const names =
@@ -34,7 +38,7 @@ export function withResult(state: State, query: Query, result: unknown): State {
   const { prefix, at, after, before } = query.params
   if (prefix !== state.prefix || at !== state.at) return next
   if (before !== undefined) return withEntriesBefore(next, before, result as EntryPage)
-  // The names are those that the question was for.
+  // The cast is safe because the method is `names`.
   return withEntries(next, after, result as EntryPage)
 }
 
@@ -76,7 +80,7 @@ function withEntries(state: State, after: string | undefined, page: EntryPage): 
     after === undefined &&
     compareKeys(lastPath, targetPath) < 0
   ) {
-    // It is further down: the list begins there instead.
+    // The target is beyond the first page, so restart the list just before it.
     const before = targetPath.slice(0, -1)
     if (before.length > state.prefix.length && !before.endsWith('/')) {
       return { ...state, list: { ...unloadedList(targetPath), after: before } }
@@ -85,7 +89,10 @@ function withEntries(state: State, after: string | undefined, page: EntryPage): 
   return withList(state, { names, hasMore, after, isLoaded: true }, targetPath)
 }
 
-/** The list begins in the middle of a level, and grows at its upper end. */
+/**
+ * Prepends entries to a list that starts in the middle of a directory. If `before` is '', the
+ * entries are the directory's last page and replace the list.
+ */
 function withEntriesBefore(state: State, before: string, { names, hasMore }: EntryPage): State {
   const { list, cursor } = state
   const after = hasMore ? names[0]?.path.slice(0, -1) : undefined
@@ -105,7 +112,7 @@ function withEntriesBefore(state: State, before: string, { names, hasMore }: Ent
   }
 }
 
-/** The cursor stays on its name, or where that was. */
+/** Replaces the list. The cursor stays on its entry, or at the same index if that entry is gone. */
 function withList(state: State, list: EntryList, targetPath = selectedEntry(state)?.path): State {
   const next = { ...state, list }
   if (state.search !== undefined) return next
@@ -114,7 +121,7 @@ function withList(state: State, list: EntryList, targetPath = selectedEntry(stat
   return withCursor(next, targetIndex >= 0 ? targetIndex : state.cursor.index)
 }
 
-/** The cursor on one of the names, as near as there is one. */
+/** Moves the cursor to the entry nearest to `targetIndex`, and scrolls it into view. */
 export function withCursor(state: State, targetIndex: number): State {
   const index = Math.max(0, Math.min(targetIndex, listedEntries(state).length - 1))
   const { height } = computeLayout(state.size)
@@ -123,12 +130,16 @@ export function withCursor(state: State, targetIndex: number): State {
   return { ...state, cursor, scroll: 0, selectedRevision: 0, comparedMoment: undefined }
 }
 
-/** More keys than that are not counted anew at each change. */
+/** A directory with more keys than this is not recounted after every change. */
 const largeDirectoryKeys = 20_000
 
-/** Changes after which even a large count is looked at again. */
+/** The number of revisions after which even a large directory is recounted. */
 const recountRevisions = 1000
 
+/**
+ * Applies a live update: marks the affected results as stale, and adds or removes entries of the
+ * list.
+ */
 export function withLiveUpdate(state: State, { revision, rows }: LiveUpdate): State {
   const changedKeys = rows?.map(({ key }) => key)
   const results = new Map(state.results)
@@ -188,9 +199,9 @@ function applyKeyChange(
     end < 0 ? { path: key, isDirectory: false } : { path: key.slice(0, end + 1), isDirectory: true }
   const index = insertionIndex(names, entry.path)
   const isListed = names[index]?.path === entry.path
-  // Whether others are left below a name, its count will tell.
+  // A deletion removes only a key. The next count shows whether a directory has become empty.
   if (!exists) return isListed && !entry.isDirectory ? withoutPaths(names, new Set([key])) : names
-  // What stands before or behind those that were read comes with its neighbours.
+  // An entry outside the loaded range is loaded later with its page.
   const isOutside = index === 0 ? list.after !== undefined : index === names.length && list.hasMore
   if (isListed || isOutside) return names
   return [...names.slice(0, index), entry, ...names.slice(index)]
@@ -201,7 +212,7 @@ const withoutPaths = (
   removedPaths: ReadonlySet<string>,
 ): readonly DirectoryEntry[] => names.filter(({ path }) => !removedPaths.has(path))
 
-/** Where a name stands, or would stand. */
+/** Returns the index at which `path` is or would be inserted, by binary search. */
 function insertionIndex(names: readonly DirectoryEntry[], path: string): number {
   let [low, high] = [0, names.length]
   while (low < high) {
@@ -212,7 +223,10 @@ function insertionIndex(names: readonly DirectoryEntry[], path: string): number 
   return low
 }
 
-/** Things that are looked at again although nobody tells of them: failures, and the members. */
+/**
+ * Updates the time, and marks as stale what no live update covers: transient failures and the
+ * health of the members.
+ */
 export const withTick = (state: State, now: number): State => ({
   ...markStaleWhere(
     state,
@@ -221,7 +235,10 @@ export const withTick = (state: State, now: number): State => ({
   now,
 })
 
-/** Whoever presses a key may have got the permission that was missing. */
+/**
+ * Marks all failed queries for a retry. It runs on a key press, because the user may have been
+ * granted a missing permission in the meantime.
+ */
 export const withFailuresRetried = (state: State): State =>
   markStaleWhere(state, ({ problem }) => problem !== undefined)
 

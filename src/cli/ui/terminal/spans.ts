@@ -1,5 +1,6 @@
-// spans.ts: a line of the screen before it is painted: texts, some of them with a colour. Widths
-// are those of a terminal, where a character may take two columns or none.
+// This module represents a line of the terminal UI as spans of text with optional styles, and
+// measures, truncates and renders such lines. Widths are in terminal columns, of which a character
+// can take zero, one or two.
 import type { Paint, TextStyle } from '../../output/colors.js'
 import { textWidth, truncateText } from '../../output/text-width.js'
 import { escapeInvisible } from '../model/format.js'
@@ -8,7 +9,7 @@ export type Span = string | readonly [ink: TextStyle, text: string]
 
 export type StyledLine = readonly Span[]
 
-/** On one line: nothing that users have stored may move the cursor. */
+/** Escapes line breaks and control characters, so that stored data cannot move the cursor. */
 export const escapeToOneLine = (text: string): string =>
   escapeInvisible(text).replaceAll('\n', '\\n').replaceAll('\t', '  ')
 
@@ -17,7 +18,7 @@ const spanText = (span: Span): string => escapeToOneLine(typeof span === 'string
 export const lineWidth = (line: StyledLine): number =>
   line.reduce((width, span) => width + textWidth(spanText(span)), 0)
 
-/** Painted, and cut off where it would be too wide. */
+/** Renders a line with its styles, truncated to `columns`. */
 export function renderLine(line: StyledLine, columns: number, paint: Paint): string {
   let freeColumns = columns
   let text = ''
@@ -30,23 +31,24 @@ export function renderLine(line: StyledLine, columns: number, paint: Paint): str
   return text
 }
 
-/** Values can be long, and only their beginning is looked at. */
+/** Truncates `text` to `columns`. Values can be long, so only the start is measured. */
 export function truncateToWidth(text: string, columns: number): string {
   if (columns <= 0) return ''
   const truncated = truncateText(
     text.length > 4 * columns ? text.slice(0, 4 * columns) : text,
     columns,
   )
-  // Beside the sign for more there may be no room for even one character.
+  // There may be no space for even one character next to the ellipsis.
   return textWidth(truncated) <= columns ? truncated : '…'
 }
 
+/** Escapes `text`, and truncates or pads it to exactly `columns`. */
 export function fitToWidth(text: string, columns: number): string {
   const truncated = truncateToWidth(escapeToOneLine(text), columns)
   return truncated + ' '.repeat(Math.max(0, columns - textWidth(truncated)))
 }
 
-/** The second text ends at the right edge, if both fit. */
+/** Joins two parts so that `right` ends at the right edge. It is omitted if both do not fit. */
 export function alignLeftAndRight(
   left: StyledLine,
   right: StyledLine,

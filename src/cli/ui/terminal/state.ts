@@ -1,6 +1,6 @@
-// state.ts: everything that the screen in the terminal is about: where somebody is, what was typed,
-// and what the source has answered. update.ts makes the next state, needs.ts says what is still to
-// be asked, view.ts draws. None of them does anything else.
+// This module declares the state of the terminal UI: the user's location, the current input, and
+// the cached query results. `update()` computes the next state, `pendingQueries()` derives what
+// must be loaded, and `renderFrame()` draws it. All three are pure.
 
 import type { ViewLocation } from '../model/equivalent-command.js'
 import type {
@@ -21,52 +21,58 @@ export interface TerminalSize {
 export interface State {
   readonly sessionInfo: SessionInfo
   readonly size: TerminalSize
-  /** Milliseconds since 1970. */
+  /** The current time in milliseconds since the Unix epoch. */
   readonly now: number
   readonly revision: number
   readonly view: ViewLocation['view']
-  /** The level: a prefix that ends with the separator; empty: all keys. */
+  /** The current directory: a prefix that ends with the separator, or empty for all keys. */
   readonly prefix: string
   readonly at: Moment
   readonly list: EntryList
-  /** Takes the place of the level. */
+  /** The active search, whose results are shown instead of the directory. */
   readonly search: Search | undefined
   readonly cursor: Cursor
-  /** Who gets the arrow keys. */
+  /** The pane that receives the arrow keys. */
   readonly focus: 'list' | 'value' | 'history'
-  /** Lines of the value, or of another view, that are above the screen. */
+  /** The number of lines by which the value, or another view, is scrolled. */
   readonly scroll: number
-  /** The revision of the change that is looked at; 0: the newest. */
+  /** The revision of the selected change in the history, or 0 for the newest one. */
   readonly selectedRevision: number
-  /** The moment that the value is compared with. */
+  /** The moment (a revision or a time) that the value is compared with. */
   readonly comparedMoment: string | undefined
-  /** The secret that is shown. */
+  /** The key of the secret that the user has revealed. */
   readonly revealedKey: string | undefined
   readonly input: Prompt | undefined
-  /** Waits for a yes. */
+  /** The previewed change that awaits confirmation. */
   readonly plan: Plan | undefined
-  /** What was written from here, the last one first. */
+  /** The writes made in this session, newest first. */
   readonly writes: readonly WriteResult[]
   readonly results: ReadonlyMap<string, CachedResult>
-  /** Until the next key. */
+  /** A status message, which is shown until the next key press. */
   readonly message: string | undefined
   readonly isHelpOpen: boolean
-  /** The line that is chosen where clusters and backups are listed; undefined: they are not. */
+  /** The selected line in the list of clusters and backups, or undefined if that list is closed. */
   readonly sourceCursor: number | undefined
 }
 
-/** Names on the level, as far as they were read. */
+/** The entries of the current directory that have been loaded so far. */
 export interface EntryList {
   readonly names: readonly DirectoryEntry[]
-  /** Where the first page began; undefined: with the level. */
+  /**
+   * The path after which the first loaded page starts, or undefined if it starts at the beginning
+   * of the directory.
+   */
   readonly after: string | undefined
   readonly hasMore: boolean
-  /** Undefined: still to be read. The old names stay until the new ones are there. */
+  /**
+   * Whether the entries are loaded. While this is false, the old entries stay visible until the new
+   * ones arrive.
+   */
   readonly isLoaded: boolean
   readonly problem?: string | undefined
-  /** The last names are to be read, and the cursor goes to the very last one. */
+  /** Whether to load the last page and move the cursor to its last entry. */
   readonly shouldJumpToEnd?: boolean
-  /** Where the cursor goes once it is there. */
+  /** The path to select once it has been loaded. */
   readonly targetPath?: string | undefined
 }
 
@@ -78,50 +84,57 @@ export interface Search {
 }
 
 export interface Cursor {
-  /** In what is listed. */
+  /** The index of the selected entry. */
   readonly index: number
-  /** The first one on the screen. */
+  /** The index of the first visible entry. */
   readonly top: number
 }
 
+/** The prompt on the bottom line, with the text typed so far. */
 export interface Prompt {
   readonly what: 'find' | 'moment' | 'compare' | 'newKey' | 'newValue'
   readonly text: string
-  /** Characters in front of the cursor. */
+  /** The offset of the caret in `text`. */
   readonly caret: number
-  /** The key that a new value is for. */
+  /** The key that a new value is being entered for. */
   readonly key?: string
 }
 
-/** Questions whose answers are drawn; the others are asked once, by an action. */
+/**
+ * The methods whose results are cached and rendered. The other methods are called once, by an
+ * effect.
+ */
 export type QueryMethod =
   | ('names' | 'counts' | 'previews' | 'value' | 'history' | 'difference')
   | ('space' | 'cluster' | 'findings' | 'access' | 'sources')
 
+/** A method call whose result the UI needs for rendering. */
 export type Query = {
   readonly [Q in QueryMethod]: { readonly method: Q; readonly params: Methods[Q]['params'] }
 }[QueryMethod]
 
+/** The cached outcome of a query: its result, or an error message in `problem`. */
 export interface CachedResult {
   readonly query: Query
   readonly result?: unknown
   readonly problem?: string
-  /** Asked again without anybody's doing, the problem may be gone. */
+  /** Whether the failure may go away by itself, so that the query is retried automatically. */
   readonly isTransient?: boolean
-  /** It is drawn until the next answer is there. */
+  /** Whether the result must be reloaded. It is still rendered until the new one arrives. */
   readonly isStale: boolean
-  /** The newest one that was known when it came. */
+  /** The newest revision that was known when the result arrived. */
   readonly revision: number
 }
 
 export const queryKey = ({ method, params }: Query): string => `${method} ${JSON.stringify(params)}`
 
+/** Returns the cached outcome of a query. Both fields are undefined if it has not completed yet. */
 export function cachedResult<Q extends QueryMethod>(
   { results }: Pick<State, 'results'>,
   method: Q,
   params: Methods[Q]['params'],
 ): { readonly result?: Methods[Q]['result']; readonly problem?: string } {
-  // The question is a part of the name, so the answer is one to it.
+  // The casts are safe because the cache key includes the method name.
   const cached = results.get(queryKey({ method, params } as Query))
   return (cached ?? {}) as { result?: Methods[Q]['result']; problem?: string }
 }
@@ -154,7 +167,7 @@ export function initialState(sessionInfo: SessionInfo, size: TerminalSize, now: 
   }
 }
 
-/** A level of which nothing was read yet. */
+/** Returns an empty list that is yet to be loaded. */
 export const unloadedList = (targetPath?: string): EntryList => ({
   names: [],
   after: undefined,
@@ -163,7 +176,10 @@ export const unloadedList = (targetPath?: string): EntryList => ({
   targetPath,
 })
 
-/** What is listed: the level, or what a search has found. */
+/**
+ * Returns the entries in the list pane: the search results during a search, and otherwise the
+ * directory's entries.
+ */
 export const listedEntries = ({ search, list }: State): readonly DirectoryEntry[] =>
   search === undefined ? list.names : searchEntries(search)
 
@@ -178,7 +194,7 @@ const entriesByRows = new WeakMap<readonly Row[], readonly DirectoryEntry[]>()
 export const selectedEntry = (state: State): DirectoryEntry | undefined =>
   listedEntries(state)[state.cursor.index]
 
-/** The key under the cursor. */
+/** Returns the key under the cursor, or undefined if the cursor is not on a key. */
 export function selectedKey(state: State): string | undefined {
   const entry = selectedEntry(state)
   return entry === undefined || entry.isDirectory ? undefined : entry.path

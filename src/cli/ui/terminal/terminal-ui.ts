@@ -1,5 +1,7 @@
-// screen.ts: runs the screen: hands events to update(), asks the source what needs() says, carries
-// out what is to be done once, and draws. Whatever is under way, keys are answered at once.
+// This module runs the event loop of the terminal UI (`tsctl browse`) and performs its side
+// effects. It passes events to `update()`, sends the queries from `pendingQueries()` to the
+// session, runs effects, and draws. Keys are handled immediately, even while requests are in
+// flight.
 
 import type { Clock } from '../../../platform/clock.js'
 import type { Paint } from '../../output/colors.js'
@@ -22,25 +24,27 @@ export interface TerminalUiDeps {
   readonly keyboard: KeyboardStream
   write(text: string): void
   size(): TerminalSize
-  /** Calls back until the answer is called. */
+  /** Calls `callback` on every resize, and returns a function that unsubscribes it. */
   onResize(callback: () => void): () => void
-  /** Stops the process, as Ctrl-Z does, and resolves when it goes on. */
+  /** Suspends the process, as Ctrl-Z does, and resolves when it resumes. */
   suspend(): Promise<void>
-  /** Takes what others borrow the terminal with, for a question of their own. */
+  /**
+   * Registers the function with which other code can borrow the terminal to show its own prompt.
+   */
   registerLender(lend: <T>(prompt: () => Promise<T>) => Promise<T>): void
-  /** Hands on what the user's editor makes of a value. */
+  /** Opens a value in the user's editor and passes the edited text to `use`. */
   edit<T>(
     target: { readonly key: string; readonly value: string },
     use: (edited: string) => Promise<T>,
   ): Promise<T>
-  /** Aborted when the process is asked to end. */
+  /** A signal that is aborted when the process should exit. */
   readonly signal: AbortSignal
 }
 
-/** Between two looks at the members, and two tries of what has failed. */
+/** The interval at which the members are polled and transient failures are retried. */
 const tickIntervalMs = 2000
 
-/** Resolves when the user has left the screen. */
+/** Runs the terminal UI, and resolves when the user quits. */
 export async function runTerminalUi(deps: TerminalUiDeps): Promise<void> {
   const session = await deps.sessions.get(undefined)
   const sessionInfo = await session.methods.start({})
@@ -65,17 +69,17 @@ class TerminalUi {
   readonly #terminal: Terminal
   readonly #stopController = new AbortController()
   #session: SourceSession
-  /** Ends with the desk that it is about. */
+  /** Stops the live updates of the current session when another session is opened. */
   #liveController = new AbortController()
-  /** Questions under way, by what they are about: never two of a kind. */
+  /** The methods that have a request in flight. There is at most one request for each method. */
   readonly #methodsInFlight = new Set<string>()
   #state: State
   #searchController: AbortController | undefined
-  /** A picture is about to be drawn. */
+  /** Whether a render is scheduled. */
   #isRenderScheduled = false
-  /** An editor has the terminal, or a shell. */
+  /** Whether an editor, a shell or a prompt currently has the terminal. */
   #isTerminalLent = false
-  /** What must come to its end before the screen does: a write, an editor. */
+  /** The work that must finish before the UI exits, such as a write or an editor session. */
   #pendingWork: Promise<unknown> = Promise.resolve()
   #failure: unknown
 
@@ -129,7 +133,9 @@ class TerminalUi {
     })
   }
 
-  /** What goes wrong in here ends the screen, and the terminal is given back first. */
+  /**
+   * Runs `work`. An exception stops the UI, and `run()` rethrows it after the terminal is restored.
+   */
   #stopOnError(work: () => void): void {
     try {
       work()
@@ -139,12 +145,12 @@ class TerminalUi {
     }
   }
 
-  /** Reads keys until the end. */
+  /** Reads input until the UI stops. */
   #readInput(): Promise<void> {
     const { keyboard } = this.#deps
     const decodeInput = createInputDecoder((event) => this.dispatch(event))
     const onData = (chunk: Uint8Array): void => {
-      // Somebody else has asked a question meanwhile.
+      // While the terminal is lent out, input belongs to the borrower.
       if (!this.#isTerminalLent) decodeInput(chunk)
     }
     return new Promise((resolve) => {
@@ -153,17 +159,20 @@ class TerminalUi {
         resolve()
       }
       this.#stopController.signal.addEventListener('abort', stop)
-      // The terminal is gone.
+      // The terminal has been closed.
       keyboard.once('end', () => this.stop())
       keyboard.on('data', onData)
     })
   }
 
-  /** What follows from the state: the next picture, and then questions, which may load modules. */
+  /**
+   * Schedules a render, followed by the pending queries. The queries come second because they may
+   * load modules.
+   */
   #scheduleRender(): void {
     if (this.#isRenderScheduled) return
     this.#isRenderScheduled = true
-    // Several events of one moment make one picture.
+    // Deferring the render lets a burst of events produce a single frame.
     setImmediate(() => {
       this.#isRenderScheduled = false
       if (this.#stopController.signal.aborted) return
@@ -184,7 +193,8 @@ class TerminalUi {
     this.#methodsInFlight.add(query.method)
     let event: Event
     try {
-      // The question and what is asked belong together, which the compiler cannot follow.
+      // The cast is needed because the compiler cannot correlate the method name with its parameter
+      // type.
       const handler = session.methods[query.method] as (params: Query['params']) => Promise<unknown>
       event = { what: 'answered', query, result: await handler(query.params) }
     } catch (error) {
@@ -192,7 +202,7 @@ class TerminalUi {
       event = { what: 'failed', query, problem: errorMessage(error), isTransient }
     }
     this.#methodsInFlight.delete(query.method)
-    // What another source has answered is of no use here; what is needed now is asked for.
+    // Discard a result from a previous session, and send the queries that the current one needs.
     if (session === this.#session) this.dispatch(event)
     else this.#stopOnError(() => this.#scheduleRender())
   }
@@ -208,7 +218,7 @@ class TerminalUi {
     }
   }
 
-  /** One search at a time, for as long as it is on the screen. */
+  /** Cancels the running search, and starts the one in the state if there is one. */
   #restartSearch(): void {
     this.#searchController?.abort()
     const { search, prefix, at } = this.#state
@@ -234,7 +244,7 @@ class TerminalUi {
       this.#pendingWork = Promise.all([this.#pendingWork, completion])
   }
 
-  /** What came of it, if there is something to tell. */
+  /** Runs an effect, and returns the event that reports its outcome, if there is one. */
   async #runEffect(effect: Effect): Promise<Event | undefined> {
     const { methods } = this.#session
     switch (effect.do) {
@@ -280,7 +290,7 @@ class TerminalUi {
     return { what: 'opened', sessionInfo }
   }
 
-  /** Somebody else has the terminal meanwhile. */
+  /** Releases the terminal while `work` runs, and then takes it back. */
   async #lendTerminal<T>(work: () => Promise<T>): Promise<T> {
     this.#isTerminalLent = true
     this.#terminal.release()

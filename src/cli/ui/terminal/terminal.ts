@@ -1,9 +1,10 @@
-// terminal.ts: the terminal while a screen is on it. It is always given back as it was: at the end,
-// for an editor, for Ctrl-Z. Only what has changed is written.
+// `Terminal` controls the terminal while the terminal UI runs, and writes only the parts of a frame
+// that have changed. It restores the terminal's original mode on exit, for an editor, and for
+// Ctrl-Z.
 import { disableInputReports, enableInputReports } from './input-decoder.js'
 import type { Frame, LineSegment } from './view.js'
 
-/** What a screen needs of standard input. */
+/** The part of standard input that the terminal UI uses. */
 export type KeyboardStream = Pick<
   NodeJS.ReadableStream,
   'on' | 'once' | 'off' | 'pause' | 'resume'
@@ -19,7 +20,7 @@ const [enterAlternateScreen, leaveAlternateScreen] = [
 export class Terminal {
   readonly #keyboard: KeyboardStream
   readonly #write: (text: string) => void
-  /** What stands on each line; undefined: nobody knows. */
+  /** The segments currently displayed on each line. The content of a missing line is unknown. */
   #displayedLines: readonly (readonly LineSegment[])[] = []
 
   #isAcquired = false
@@ -37,7 +38,10 @@ export class Terminal {
     this.clear()
   }
 
-  /** Once: the second time the cursor would go back to where it was then. */
+  /**
+   * Restores the terminal. A second call does nothing, because it would move the cursor back to its
+   * saved position.
+   */
   release(): void {
     if (!this.#isAcquired) return
     this.#isAcquired = false
@@ -46,7 +50,7 @@ export class Terminal {
     this.#keyboard.pause()
   }
 
-  /** Everything is drawn anew. */
+  /** Clears the screen, so that the next `draw()` writes everything. */
   clear(): void {
     this.#displayedLines = []
     this.#write('\x1b[2J')
@@ -62,7 +66,7 @@ export class Terminal {
     if (text !== '' || caret !== undefined) this.#write(text + cursor)
   }
 
-  /** OSC 52: the clipboard of the terminal, over ssh, too. */
+  /** Copies text to the terminal's clipboard with OSC 52, which also works over SSH. */
   copy(text: string): void {
     this.#write(`\x1b]52;c;${Buffer.from(text).toString('base64')}\x07`)
   }
@@ -80,7 +84,7 @@ function drawChangedSegments(
     const previous = displayed?.[index]
     const isSame =
       previous?.column === column && previous.columns === columns && previous.text === text
-    // Erased first, so that a short text needs no blanks behind it.
+    // Erase the segment first, so that a shorter text needs no padding.
     return isSame ? '' : `${moveCursorTo(row, column)}\x1b[${columns}X${text}`
   })
   return writes.join('')

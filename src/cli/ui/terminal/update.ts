@@ -1,4 +1,5 @@
-// update.ts: the next state, and what has to be done for it. Pure: a test is a list of events.
+// This module is the reducer of the terminal UI: it maps a state and an event to the next state and
+// an optional effect. It is pure, so a test is just a list of events.
 
 import { formatCount } from '../model/format.js'
 import type { LiveUpdate, Plan, SearchBatch, SessionInfo, WriteResult } from '../model/protocol.js'
@@ -9,10 +10,10 @@ import { withCursor, withFailure, withLiveUpdate, withResult, withTick } from '.
 import { initialState, type Query, type State, type TerminalSize } from './state.js'
 
 export type Event =
-  /** `j`, `down`, `ctrl-c`: a letter, or the name of the key. */
+  /** `key` is a character such as `j`, or a key name such as `down` or `ctrl-c`. */
   | { readonly what: 'key'; readonly key: string }
   | { readonly what: 'pasted'; readonly text: string }
-  /** A mouse button, from zero. */
+  /** A mouse click, at zero-based coordinates. */
   | { readonly what: 'click'; readonly column: number; readonly row: number }
   | { readonly what: 'wheel'; readonly column: number; readonly by: number }
   | { readonly what: 'resized'; readonly size: TerminalSize }
@@ -38,7 +39,8 @@ export function update(state: State, event: Event): Transition {
     case 'key':
       return handleKey({ ...state, message: undefined }, event.key)
     case 'pasted':
-      // Letters that were meant for another window must not act on anything.
+      // Ignore a paste outside a prompt, so that text meant for another window cannot trigger
+      // shortcuts.
       return state.input === undefined ? state : insertText(state, state.input, event.text)
     case 'click':
       return handleClick(state, event)
@@ -57,7 +59,8 @@ export function update(state: State, event: Event): Transition {
     case 'found':
       return withSearchBatch(state, event.text, event.found)
     case 'planned':
-      // Whoever types something else by now would answer a question that they have not seen.
+      // Drop the plan if the user is now in a prompt or the help, where a keystroke could confirm
+      // it unseen.
       if (state.input !== undefined || state.isHelpOpen) return state
       return { ...state, plan: event.plan, scroll: 0, message: undefined }
     case 'written':
@@ -73,13 +76,13 @@ function handleClick(state: State, { column, row }: { column: number; row: numbe
   const { isSplit, listColumns, height } = computeLayout(state.size)
   const isOnList =
     row > 0 && row <= height && (isSplit ? column < listColumns : state.focus === 'list')
-  // Something else stands there, or somebody types.
+  // Ignore clicks while something covers the list or a prompt is open.
   const { view, plan, input, isHelpOpen, sourceCursor } = state
   const isListActive =
     plan === undefined && input === undefined && !isHelpOpen && sourceCursor === undefined
   if (view !== 'keys' || !isListActive || !isOnList) return state
   const index = state.cursor.top + row - 1
-  // A second click goes on into it.
+  // A click on the selected entry opens it.
   if (index === state.cursor.index) return handleKey(state, 'enter')
   return withCursor({ ...state, focus: 'list' }, index)
 }

@@ -1,5 +1,5 @@
-// value-pane.ts: what is under the cursor: a value with its history, two moments of it side by
-// side, or the names below a level.
+// This module renders the right pane of the terminal UI. For a key it shows the value, or a diff
+// between two revisions, above the history. For a directory it shows the entries.
 import { wrapText } from '../../output/text-width.js'
 import { formatCount, formatNumber, formatSize, formatTime } from '../model/format.js'
 import type {
@@ -26,7 +26,7 @@ export function renderValuePane(state: State, pane: PaneSize): StyledLine[] {
   return isDirectory ? directoryLines(state, path, pane) : keyLines(state, path, pane)
 }
 
-/** Whole: it says what helps. */
+/** Wraps an error message instead of truncating it, because it includes the remedy. */
 const problemLines = (problem: string, columns: number): StyledLine[] =>
   wrapText(escapeToOneLine(problem), columns).map((line) => [['bad', line]])
 
@@ -78,7 +78,10 @@ function keyHeader(key: string, value: ValueDetails | undefined, columns: number
   return alignLeftAndRight([['door', key]], [['faint', metadata]], columns)
 }
 
-/** Folding a large value takes a while, and scrolling asks for the same lines again. */
+/**
+ * Caches wrapped lines, because wrapping a large value is slow and every scroll step needs the same
+ * lines.
+ */
 const wrappedLinesCache = new WeakMap<
   ValueDetails,
   { columns: number; lines: readonly StyledLine[] }
@@ -155,7 +158,10 @@ function historyLines(state: State, history: KeyHistory, height: number): Styled
   return [heading, ...lines]
 }
 
-/** `2 min ago`, then the time of day; empty where nobody knows. */
+/**
+ * Formats the time of a change as `2 min ago` within the last hour, and otherwise as a time of day.
+ * Returns '' if it is unknown.
+ */
 function formatChangeTime({ time }: KeyChange, now: number): string {
   if (time === undefined) return ''
   const minutes = Math.floor((now - time) / 60_000)

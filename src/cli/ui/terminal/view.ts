@@ -1,5 +1,5 @@
-// view.ts: the lines of the screen. Pure: the same state gives the same lines, and the driver
-// writes those that have changed.
+// This module renders the state of the terminal UI as a frame of lines. It is pure: the same state
+// always gives the same frame, and `Terminal` writes only the parts that have changed.
 import type { Paint } from '../../output/colors.js'
 import { textWidth } from '../../output/text-width.js'
 import { equivalentCommand } from '../model/equivalent-command.js'
@@ -20,9 +20,11 @@ import {
 import { cachedResult, type Prompt, type State, selectedKey } from './state.js'
 import { renderValuePane } from './value-pane.js'
 
-/** A part of a line that is written by itself, so that little is sent when little has changed. */
+/**
+ * A part of a line that is redrawn independently, so that a small change produces little output.
+ */
 export interface LineSegment {
-  /** From zero. */
+  /** The zero-based column at which the segment starts. */
   readonly column: number
   readonly columns: number
   readonly text: string
@@ -30,7 +32,7 @@ export interface LineSegment {
 
 export interface Frame {
   readonly lines: readonly (readonly LineSegment[])[]
-  /** Where somebody types; undefined: nowhere. */
+  /** The position of the text caret, or undefined if no prompt is open. */
   readonly caret: { readonly column: number; readonly row: number } | undefined
 }
 
@@ -72,7 +74,10 @@ function renderBody(state: State, paint: Paint): LineSegment[][] {
   return list().map((segment, row) => [segment, divider, ...right.slice(row, row + 1)])
 }
 
-/** What takes the place of both panes. */
+/**
+ * Returns the lines that replace both panes, if any: the help, a plan, the list of sources or
+ * another view.
+ */
 function renderOverlay(state: State): readonly StyledLine[] | undefined {
   if (state.isHelpOpen)
     return shortcutHelp.map(([keys, description]) => [` ${fitToWidth(keys, 13)} ${description}`])
@@ -146,7 +151,7 @@ function horizontalRule({
   return `${rule.slice(0, listColumns)}┴${rule.slice(listColumns + 1)}`
 }
 
-/** What does in a shell what is on the screen. */
+/** Returns the tsctl command that prints what the UI currently shows. */
 export function currentCommand(state: State): string {
   const { view: currentView, prefix, at, search, focus, comparedMoment, sessionInfo, plan } = state
   if (plan !== undefined) return plan.command
@@ -194,7 +199,7 @@ function promptLine(
 ): { line: StyledLine; caret: number } {
   const label = ` ${promptLabels[kind]} `
   const before = escapeToOneLine(text.slice(0, caretOffset))
-  // The end of a long line is where somebody types.
+  // Scroll a long line horizontally, so that the caret stays visible.
   const scrolledColumns = Math.max(0, label.length + textWidth(before) + 1 - columns)
   const visibleText = (before + escapeToOneLine(text.slice(caretOffset))).slice(scrolledColumns)
   return { line: [label, visibleText], caret: label.length + textWidth(before) - scrolledColumns }

@@ -1,4 +1,5 @@
-// access.tsx: who may do what, and which keys go by themselves.
+// This module renders the access view of the web UI: the permissions of each user, and the leases
+// with their keys.
 import type { JSX } from 'preact'
 import { escapeInvisible, formatDuration, splitKey } from '../model/format.js'
 import { compareKeys } from '../model/listing.js'
@@ -20,7 +21,10 @@ export function AccessView(): JSX.Element {
   )
 }
 
-/** Whether a range of etcd has a key: an empty end is the one key, NUL everything behind it. */
+/**
+ * Returns whether the range of a grant contains `targetKey`. As in etcd, an empty end means a
+ * single key, and NUL means all keys from `key` on.
+ */
 function grantContains({ key, end }: Grant, targetKey: string): boolean {
   if (end === '') return key === targetKey
   const isAtOrAfterStart = key === '\0' || compareKeys(targetKey, key) >= 0
@@ -44,7 +48,7 @@ function Permissions({ overview }: { overview: AccessResult }): JSX.Element {
   )
 }
 
-/** What these roles allow, each with the name of its role. */
+/** Returns the grants of the named roles, each with the name of its role. */
 const grantsOfRoles = ({ roles }: AccessResult, names: readonly string[]) =>
   roles
     .filter(({ name }) => names.includes(name))
@@ -101,7 +105,7 @@ function PermissionQuery({ overview }: { overview: AccessResult }): JSX.Element 
   )
 }
 
-/** A line for each user, a column for each range that some role names. */
+/** Renders a table with a row for each user and a column for each range that a role refers to. */
 function PermissionTable({ overview }: { overview: AccessResult }): JSX.Element {
   const allGrants = overview.roles.flatMap(({ grants }) => grants)
   const ranges = [...new Map(allGrants.map((grant) => [grant.range, grant])).values()]
@@ -139,11 +143,11 @@ function PermissionTable({ overview }: { overview: AccessResult }): JSX.Element 
   )
 }
 
-/** Who may change things is looked for. */
+/** Emphasizes write permissions, because those are what readers look for. */
 const renderPermissions = (permissions: string): JSX.Element | string =>
   permissions.includes('write') ? <b>{permissions}</b> : permissions
 
-/** What the grants allow on all of a range. */
+/** Returns the permissions that `grants` give on the whole range of `target`, as text. */
 function permissionsOnRange(target: Grant, grants: readonly { grant: Grant }[]): string {
   const coveringGrants = grants.filter(({ grant }) => {
     const coversEnd =

@@ -1,9 +1,11 @@
-// ask.ts: questions to the tool that serves this page. The token comes with the printed address,
-// behind its #, and leaves it at once, so that a copied address holds none.
+// This module is the web UI's HTTP client for the `tsctl ui` process that serves it. The access
+// token arrives in the fragment of the URL that the command prints. It is removed from the URL
+// immediately, so that a copied URL does not contain it.
 import type { Methods, StreamMethods } from '../model/protocol.js'
 
 const tokenStorageKey = 'tsctl-token'
 
+/** Moves the access token from the URL to session storage. */
 export function storeToken(): void {
   const [, token] = /^#token=([\w-]+)$/.exec(location.hash) ?? []
   if (token === undefined) return
@@ -11,7 +13,9 @@ export function storeToken(): void {
   history.replaceState(null, '', location.pathname)
 }
 
-/** What the questions are about: see screen/desks.ts. */
+/**
+ * The context name or backup directory that requests refer to, or undefined for the initial source.
+ */
 let source: string | undefined
 
 export function setRequestSource(name: string | undefined): void {
@@ -20,7 +24,7 @@ export function setRequestSource(name: string | undefined): void {
 
 export class AskError extends Error {
   override readonly name = 'AskError'
-  /** 0: nobody answers. 502: the cluster does not. */
+  /** The HTTP status. It is 0 if `tsctl ui` is unreachable, and 502 if the cluster is. */
   readonly status: number
 
   constructor(message: string, status: number) {
@@ -32,7 +36,7 @@ export class AskError extends Error {
 export const isRetryable = (error: Error): boolean =>
   error instanceof AskError && (error.status === 0 || error.status === 502)
 
-/** Between two questions to whoever does not answer. */
+/** The delay before a failed request is retried. */
 export const retryDelayMs = 3000
 
 async function post(path: string, params: unknown, signal?: AbortSignal): Promise<Response> {
@@ -51,9 +55,10 @@ async function post(path: string, params: unknown, signal?: AbortSignal): Promis
   throw new AskError(String(error), response.status)
 }
 
-/** The answer to the first question, until somebody wants it. */
+/** The prefetched response to `start`, kept until it is first requested. */
 let prefetchedStart: Promise<Response> | undefined
 
+/** Calls a request/response method of the UI protocol. */
 export async function callMethod<Q extends keyof Methods>(
   name: Q,
   params: Methods[Q]['params'],
@@ -65,14 +70,14 @@ export async function callMethod<Q extends keyof Methods>(
   return result ?? undefined
 }
 
-/** Asks what every page asks first, before there is anything that could draw the answer. */
+/** Sends the `start` request, which every page load needs, before the rendering code has loaded. */
 export function prefetchStart(): void {
   prefetchedStart = post('/ask/start', { includeRows: true })
-  // Whoever wants the answer hears of the failure.
+  // The caller that later takes the response receives the error.
   prefetchedStart.catch(() => undefined)
 }
 
-/** The answers as they come. */
+/** Calls a streaming method and yields its results as they arrive. */
 export async function* callStream<S extends keyof StreamMethods>(
   name: S,
   params: StreamMethods[S]['params'],

@@ -1,5 +1,6 @@
-// assets.ts: the page as the two texts that a browser asks for. The build puts them into the
-// place of this module (packaging/page.mjs); from sources they are read from there.
+// This module provides the web UI's HTML and script as strings for the server to send. The build
+// replaces the module with those strings. When tsctl runs from source, they are read from the build
+// output.
 import nodeModule from 'node:module'
 
 export interface WebAssets {

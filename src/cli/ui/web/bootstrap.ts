@@ -1,5 +1,5 @@
-// begin.ts: runs before everything else of the page, so that the tool answers the first question
-// while the browser still reads the rest.
+// This module runs before the rest of the web UI, so that the server handles the first request
+// while the browser is still evaluating the script.
 
 import { prefetchStart, setRequestSource, storeToken } from './api-client.js'
 import { parseRoute } from './route.js'

@@ -1,5 +1,5 @@
-// cluster.tsx: how the members are, how they were since the page was started, and what doctor
-// finds.
+// This module renders the cluster view of the web UI: the status of the members, charts of their
+// metrics since the UI started, and the findings of `tsctl doctor`.
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import {
@@ -37,7 +37,10 @@ export function ClusterView(): JSX.Element {
   )
 }
 
-/** What was found before somebody went, or came back, is no longer so. */
+/**
+ * Returns a key that changes when a member fails or recovers. The findings are then out of date and
+ * are reloaded.
+ */
 const healthFingerprint = ({ state, members }: ClusterResult): string =>
   JSON.stringify([state === 'bad', members.map(({ problem, warnings }) => [!problem, warnings])])
 
@@ -124,7 +127,7 @@ function MemberRow({ member }: { member: MemberHealth }): JSX.Element {
 interface Plot {
   readonly title: string
   readonly unit: string
-  /** A line each; null where nobody answered. */
+  /** The series, one for each line. A value is null where there was no response. */
   readonly lines: readonly { name: string; values: readonly (number | null)[] }[]
   readonly digits: number
 }
@@ -174,7 +177,7 @@ function writesPerSecond(
 }
 
 function Plots({ health }: { health: ClusterResult }): JSX.Element {
-  /** The sample that the pointer is at: one line through all plots. */
+  /** The index of the sample under the pointer, which is marked in all charts. */
   const [hoveredIndex, setHoveredIndex] = useState<number>()
   const { samples, members } = health
   const firstTime = samples[0]?.time
@@ -279,7 +282,9 @@ function PlotView({ plot, samples, hoveredIndex, onHover }: PlotProps): JSX.Elem
   )
 }
 
-/** Where nobody answered there is a gap, not a zero. */
+/**
+ * Returns the SVG path of a series. A missing value leaves a gap instead of being drawn as zero.
+ */
 function seriesPath(
   values: readonly (number | null)[],
   x: (index: number) => number,

@@ -1,10 +1,11 @@
-// parts.tsx: small things that every view uses: icons, a command to copy, a path, a box that opens.
+// This module contains the small components that the views of the web UI share, such as icons, copy
+// buttons, breadcrumbs and popovers.
 import type { ComponentChildren, JSX } from 'preact'
 import { useLayoutEffect, useRef, useState } from 'preact/hooks'
 import { escapeInvisible, formatCount } from '../model/format.js'
 import { useApp } from './hooks.js'
 
-/** Strokes in a square of 14 units. */
+/** SVG paths, drawn as strokes in a 14 by 14 view box. */
 const icons = {
   closed: 'M5 3.5 8.5 7 5 10.5',
   open: 'M3.5 5 7 8.5 10.5 5',
@@ -22,14 +23,14 @@ export const Icon = ({ name }: { name: keyof typeof icons }): JSX.Element => (
   </svg>
 )
 
-/** Puts the focus where the arrow keys choose a key. */
+/** Focuses the key list, so that the arrow keys move the selection. */
 export const focusRows = (): void => document.querySelector<HTMLElement>('.rows')?.focus()
 
 export async function copyText(text: string): Promise<void> {
   try {
     await navigator.clipboard.writeText(text)
   } catch {
-    // Without the permission a selection has to do.
+    // Without clipboard permission, fall back to copying a text selection.
     const field = document.createElement('textarea')
     field.value = text
     document.body.append(field)
@@ -65,7 +66,7 @@ export const CopyableCommand = ({ text }: { text: string }): JSX.Element => (
   </div>
 )
 
-/** The levels that lead to a prefix, each a way back. */
+/** Renders the path segments of `prefix`, each as a link to that directory. */
 export function Breadcrumbs({ prefix }: { prefix: string }): JSX.Element {
   const { navigate } = useApp()
   const segments = prefix.match(/^\/?[^/]*\/|[^/]*\//g) ?? []
@@ -89,7 +90,7 @@ export function Breadcrumbs({ prefix }: { prefix: string }): JSX.Element {
   )
 }
 
-/** A button with a box below it. Esc and a click elsewhere close the box. */
+/** Renders a button that opens a popover below it. Esc or a click outside closes the popover. */
 export function Popover({
   name,
   label,
@@ -97,7 +98,7 @@ export function Popover({
   buttonClass = '',
   children,
 }: {
-  /** Of the key that opens it, too: see keyboard.ts. */
+  /** The value of `data-opens`, by which a keyboard shortcut finds the button. */
   name: string
   label: ComponentChildren
   title: string
@@ -107,14 +108,18 @@ export function Popover({
   const [isOpen, setOpen] = useState(false)
   const container = useRef<HTMLSpanElement>(null)
   const button = useRef<HTMLButtonElement>(null)
-  /** Had the focus before: the list, when a letter has opened it. */
+  /**
+   * The element that had the focus before the popover opened, such as the list if a shortcut opened
+   * it.
+   */
   const previousFocus = useRef<Element | null>(null)
   const close = (): void => {
     setOpen(false)
     const hadNoFocus = previousFocus.current === null || previousFocus.current === document.body
     ;(hadNoFocus ? button.current : (previousFocus.current as HTMLElement))?.focus()
   }
-  // With the box, not a frame later: somebody may go on typing.
+  // Move the focus in the same frame in which the popover appears, because the user may keep
+  // typing.
   useLayoutEffect(() => {
     if (!isOpen) return undefined
     previousFocus.current = document.activeElement
@@ -155,7 +160,10 @@ export function Popover({
   )
 }
 
-/** A table that may be wider than its place. It takes the focus, so that keys can scroll it. */
+/**
+ * Renders a scrollable container for a wide table. It is focusable, so that the keyboard can scroll
+ * it.
+ */
 export const ScrollArea = ({
   label,
   children,
@@ -169,7 +177,7 @@ export const ScrollArea = ({
   </section>
 )
 
-/** What cannot be shown, with the reason, in the place where it would be. */
+/** Renders an error in place of the content that failed to load. */
 export const ErrorMessage = ({
   error,
   children,

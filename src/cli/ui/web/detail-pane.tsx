@@ -1,5 +1,6 @@
-// detail.tsx: the chosen key: its value as it reads best and as it is stored, its history, two
-// moments side by side; and when something is changed, the editor and the plan.
+// This module renders the web UI's detail pane. It shows the selected key's decoded and stored
+// value, its history, and comparisons between two revisions. While the user makes a change, it
+// shows the editor or the plan (the preview of the change) instead.
 import type { JSX } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import { shellQuote } from '../../framework/shell-quote.js'
@@ -24,7 +25,7 @@ import { momentToRestore } from './route.js'
 
 export function DetailPane(): JSX.Element {
   const { route, intent, editing, revision, liveUpdate } = useApp()
-  // The editor stays, wherever somebody looks meanwhile.
+  // The editor stays open even if the user selects another key.
   const editedValue = editing === 'new' ? undefined : editing
   const { key, at } = editedValue ? { key: editedValue.key, at: undefined } : route
   const [revealedKey, setRevealedKey] = useState<string>()
@@ -123,7 +124,9 @@ function MissingKey(): JSX.Element {
   )
 }
 
-/** What can be done with the value. In the past it can only be put back. */
+/**
+ * Renders the action buttons for a value. A past value cannot be edited or deleted, only restored.
+ */
 function ValueActions({ value }: { value: ValueDetails }): JSX.Element {
   const { sessionInfo, route, navigate, showToast, setEditing, setIntent, history } = useApp()
   const { key, revision, stored, isText, managedBy } = value
@@ -131,7 +134,7 @@ function ValueActions({ value }: { value: ValueDetails }): JSX.Element {
   const restoreMoment = momentToRestore(route)
   const canChange = sessionInfo.canWrite && managedBy === undefined
   const change = history.result?.changes.find((candidate) => candidate.revision === revision)
-  /** With what was there before the last change; a second time ends it. */
+  /** Toggles the comparison with the value before the last change. */
   const toggleComparison = (): void => {
     const from = String(change?.from ?? Math.max(1, revision - 1))
     navigate({ from: route.from === undefined ? from : undefined, to: undefined })
@@ -234,7 +237,7 @@ function ValueText({
   showsStored: boolean
   mayExist: boolean
 }): JSX.Element | null {
-  /** Of which value somebody has asked for the end, too. */
+  /** The value for which the user has clicked "Show all". */
   const [expandedValue, setExpandedValue] = useState<ValueDetails>()
   if (value === undefined) return mayExist ? null : <MissingKey />
   const fullText = showsStored ? value.stored : (value.decoded ?? value.stored)
@@ -273,7 +276,10 @@ function ValueText({
   )
 }
 
-/** A browser takes seconds for more, and nobody reads it. */
+/**
+ * The limits of the text that is shown initially. Rendering more takes a browser seconds and is
+ * rarely needed.
+ */
 const [maxInitialLength, maxInitialLines] = [100_000, 2000]
 
 function truncateText(text: string): string {
@@ -292,7 +298,10 @@ function HistoryList({ name }: { name: string }): JSX.Element | null {
   useEffect(() => setAnchor(undefined), [name])
   if (error !== undefined || result === undefined || params?.key !== name) return null
   const { changes } = result
-  /** One: what it did. With Shift: what all from the last one on did together. */
+  /**
+   * Shows the diff of one change or, with Shift, the combined diff of all changes from the
+   * previously selected one to this one.
+   */
   const selectChange = (index: number, extendsSelection: boolean): void => {
     const anchorIndex = extendsSelection && anchor !== undefined ? anchor : index
     const [newer, older] = [

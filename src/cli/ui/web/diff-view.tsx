@@ -1,4 +1,5 @@
-// difference.tsx: two versions of a value, line by line; side by side where there is room.
+// This module renders the line diff of two versions of a value in the web UI: side by side if the
+// pane is wide enough, and unified otherwise.
 import type { JSX } from 'preact'
 import { useRef } from 'preact/hooks'
 import { toDiffLines, toSideBySide } from '../model/diff-lines.js'
@@ -9,10 +10,13 @@ import { formatRevisionTime } from '../model/timeline-scale.js'
 import { highlightChange } from './highlight.js'
 import { useApp, useWidth } from './hooks.js'
 
-/** A browser takes seconds for more. `tsctl diff` has all. */
+/**
+ * The maximum number of lines to render, because more take a browser seconds. `tsctl diff` prints
+ * all of them.
+ */
 const maxLines = 2000
 
-/** So wide that both sides are read beside each other. */
+/** The minimum width in pixels for the side-by-side layout. */
 const minSideBySideWidth = 760
 
 export function DiffView({

@@ -1,5 +1,5 @@
-// level.tsx: what stands beside the list while no key is chosen: how large the level is, and what
-// was changed there last.
+// This module renders the web UI's detail pane while no key is selected. It shows how many keys the
+// current directory (a key prefix) has, and which of them changed most recently.
 import type { JSX } from 'preact'
 import { useRef } from 'preact/hooks'
 import { escapeInvisible, formatAge } from '../model/format.js'
@@ -11,7 +11,8 @@ export function DirectorySummary(): JSX.Element {
   const { sessionInfo, route, revision, timeline, isReady, navigate, setIntent } = useApp()
   const { in: directory, at } = route
   const keyCount = useRef(0)
-  // That looks at all keys of the level: if they are many, not after every write.
+  // This request scans all keys in the directory, so a large directory is refreshed only every
+  // tenth revision.
   const { result, params } = useQuery(
     'recent',
     at || !isReady ? undefined : { prefix: directory },

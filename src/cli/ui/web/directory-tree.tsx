@@ -1,5 +1,6 @@
-// levels.tsx: the tree of names on the left. A level is asked for when it is opened; how many keys
-// it has, or what has changed there since a moment, comes later and holds nothing up.
+// This module renders the tree of directories (key prefixes) on the left of the web UI. A
+// directory's children are loaded when it is expanded. Its key count, or its number of changes
+// since a past revision, is loaded afterwards and does not delay the tree.
 import type { JSX } from 'preact'
 import { useEffect, useRef, useState } from 'preact/hooks'
 import { escapeInvisible, formatNumber } from '../model/format.js'
@@ -46,7 +47,8 @@ function RootNode({
   onSelect(prefix: string): void
 }): JSX.Element {
   const { at } = useApp().route
-  // What has changed is told for each level. All of them together would be one more look at all.
+  // The root has no change counts: each directory shows its own, and a total would need another
+  // scan of all keys.
   const renderCount = useCountBadges(at === undefined ? [path] : undefined)
   const name = path === '' ? 'All keys' : path
   return <TreeNode path={path} name={name} depth={0} badge={renderCount(0)} onSelect={onSelect} />
@@ -63,7 +65,7 @@ interface BranchProps {
 function Branch({ prefix, depth, expanded, onSelect, onToggle }: BranchProps): JSX.Element | null {
   const { route, liveUpdate, isReady } = useApp()
   const params = isReady ? { prefix, at: route.at } : undefined
-  // A new name is rare: the whole level is asked for again only when a list has to be, too.
+  // New directories are rare, so they are reloaded only when a live update requests a full reload.
   const { result } = useQuery(
     'levels',
     params,
@@ -162,10 +164,16 @@ function TreeNode({
   )
 }
 
-/** More keys take a while to count: not after every write. */
+/**
+ * Above this many keys, counting is slow, so the counts are refreshed only every hundredth
+ * revision.
+ */
 const largeDirectoryKeys = 20_000
 
-/** How many keys there are below each name, or have changed: one question for all of them. */
+/**
+ * Loads the key counts, or the change counts, of all `prefixes` in one request. Returns a function
+ * that renders the count at an index.
+ */
 function useCountBadges(prefixes: string[] | undefined): (index: number) => JSX.Element {
   const { route, revision, isReady, writes } = useApp()
   const { at } = route
@@ -178,7 +186,7 @@ function useCountBadges(prefixes: string[] | undefined): (index: number) => JSX.
     version,
   )
   largestCount.current = Math.max(0, ...(countsQuery.result?.counts ?? []))
-  // That compares all keys: only after what was changed from here.
+  // This request compares all keys, so it is repeated only after a write made in this session.
   const changeParams = at && requestedPrefixes ? { prefixes: requestedPrefixes, at } : undefined
   const changesQuery = useQuery('marks', changeParams, writes.length)
   return (index) => {
@@ -211,7 +219,10 @@ function ancestorDirectories(prefix: string): string[] {
   return directories.slice(0, -1)
 }
 
-/** As in every tree: up and down, right opens, left closes or goes to the level above. */
+/**
+ * Implements the usual tree navigation: Up and Down move, Right expands, and Left collapses or
+ * moves to the parent.
+ */
 function handleTreeKey(event: KeyboardEvent, toggle: (prefix: string) => void): void {
   const tree = event.currentTarget as HTMLElement
   const items = [...tree.querySelectorAll<HTMLElement>('[role=treeitem]')]

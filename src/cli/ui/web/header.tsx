@@ -1,5 +1,6 @@
-// head.tsx: which cluster or file this is, at which moment; the four views; whether the page can
-// write.
+// This module renders the header of the web UI: the menus that select the source (a cluster, file
+// or backup) and the moment (a revision or time), the tabs of the four views, and whether the UI
+// can write.
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import { escapeInvisible, formatCount, formatTime } from '../model/format.js'
@@ -177,7 +178,7 @@ function MomentPicker({ onClose }: { onClose(): void }): JSX.Element {
   )
 }
 
-/** What was changed from here, each with its way back. */
+/** Renders the menu of the writes made in this session, each with an undo button. */
 function WritesMenu(): JSX.Element | null {
   const { writes, setIntent } = useApp()
   if (writes.length === 0) return null

@@ -1,9 +1,12 @@
-// code.tsx: lines of JSON and YAML with their names and numbers coloured, and what differs within a
-// line of a comparison.
+// This module highlights single lines in the web UI: the field names and literals in JSON and YAML,
+// and the changed part of a line in a diff.
 import type { JSX } from 'preact'
 import type { DiffLine } from '../model/diff-lines.js'
 
-/** A name before a colon; a number, or one of the three words. Everything else is text. */
+/**
+ * These patterns match a field name before a colon, and a number, `true`, `false` or `null`.
+ * Everything else is plain text.
+ */
 const fieldPattern = /^(\s*(?:- )*)("(?:[^"\\]|\\.)*"|[\w./-]+)(?=:(?:\s|$))/
 const literalPattern = /(?<=[:[,]\s*)(-?\d[\d.eE+-]*|true|false|null)(?=,?$)/
 const tokenPattern = new RegExp(`${fieldPattern.source}|${literalPattern.source}`, 'g')
@@ -26,7 +29,7 @@ export function highlightSyntax(line: string): (JSX.Element | string)[] {
   return nodes
 }
 
-/** With what its partner does not have marked. */
+/** Renders a diff line, emphasizing the part that differs from its paired line. */
 export function highlightChange(
   { text, changedRange }: Pick<DiffLine, 'text' | 'changedRange'>,
   format: (text: string) => string,

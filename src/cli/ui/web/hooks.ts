@@ -1,5 +1,6 @@
-// use.ts: what all parts of the page share: where we are, how to go elsewhere, and answers that
-// stay on the screen until the next one is there.
+// This module contains what all components of the web UI share: the `AppState` context with the
+// current route and its actions, and the `useQuery` hook, which keeps showing a result until the
+// next one arrives.
 import { createContext } from 'preact'
 import { useContext, useEffect, useLayoutEffect, useState } from 'preact/hooks'
 import type {
@@ -18,35 +19,38 @@ import type { RowListState } from './use-listing.js'
 export interface AppState {
   readonly sessionInfo: SessionInfo
   readonly route: Route
-  /** Changes a part of the address. `isStep`: the button for going back comes to what is now. */
+  /**
+   * Changes part of the route. With `addsHistoryEntry`, the browser's back button returns to the
+   * current route.
+   */
   navigate(changes: Partial<Route>, addsHistoryEntry?: boolean): void
-  /** To another cluster or backup; undefined: what the page was started for. */
+  /** Switches to another cluster or backup, or to the initial source if `source` is undefined. */
   openSource(source: string | undefined): void
-  /** The newest revision that the page has heard of. */
+  /** The newest revision that the UI has observed. */
   readonly revision: number
-  /** Undefined: it is still to come. */
+  /** The timeline, or undefined until it has loaded. */
   readonly timeline: Timeline | undefined
-  /** The rows of the address. */
+  /** The rows of the current route. */
   readonly rowList: RowListState
-  /** The first rows have been here: what takes longer has its turn. */
+  /** Whether the first rows have been shown, so that slower requests may start. */
   readonly isReady: boolean
-  /** Of the chosen key. */
+  /** The history of the selected key. */
   readonly history: QueryState<'history'>
-  /** How the members are; a file has none. */
+  /** The health of the members. There is no result if the source is a file. */
   readonly cluster: QueryState<'cluster'>
-  /** What others have just changed. */
+  /** The latest batch of changes from the cluster. */
   readonly liveUpdate: LiveUpdate | undefined
-  /** A line that goes by itself. */
+  /** Shows a message that disappears by itself. */
   showToast(paramsJson: string): void
-  /** Shows what a change would do; undefined: leaves it. */
+  /** The change that is being previewed, if any. Setting it to undefined closes the preview. */
   readonly intent: ChangeIntent | undefined
   setIntent(intent: ChangeIntent | undefined): void
   readonly writes: readonly WriteResult[]
   onWritten(result: WriteResult): void
-  /** The command of the change that is shown. */
+  /** The tsctl command that is equivalent to the previewed change. */
   readonly command: string | undefined
   setCommand(command: string | undefined): void
-  /** The value that is being edited, as it was at the beginning, or a new key. */
+  /** The value that is being edited, as it was when editing began, or 'new' for a new key. */
   readonly editing: ValueDetails | 'new' | undefined
   setEditing(target: ValueDetails | 'new' | undefined): void
 }
@@ -61,10 +65,10 @@ export function useApp(): AppState {
 
 export interface QueryState<Q extends keyof Methods> {
   readonly result: Methods[Q]['result'] | undefined
-  /** What the answer is about: the question may be a newer one already. */
+  /** The parameters that produced `result`. A request with newer ones may already be in flight. */
   readonly params: Methods[Q]['params'] | undefined
   readonly error: Error | undefined
-  /** It takes long enough that a person wonders. */
+  /** Whether the request has taken long enough to show a loading indicator. */
   readonly isSlow: boolean
 }
 
@@ -73,8 +77,9 @@ const slowThresholdMs = 300
 const emptyQueryState = { result: undefined, params: undefined, error: undefined, isSlow: false }
 
 /**
- * Asked again whenever `version` changes; undefined: nothing is asked. With `restMs` only once that
- * has been looked at for so long: whoever moves through a list passes many keys.
+ * Calls a method, and calls it again whenever `params` or `version` changes. No call is made while
+ * `params` is undefined. `debounceMs` delays the call, so that moving through a list does not send
+ * a request for every key.
  */
 export function useQuery<Q extends keyof Methods>(
   name: Q,
@@ -84,7 +89,8 @@ export function useQuery<Q extends keyof Methods>(
 ): QueryState<Q> {
   const [state, setState] = useState<QueryState<Q>>(emptyQueryState)
   const paramsJson = JSON.stringify(params)
-  // Not after the next picture: that would make each answer as much later.
+  // Use a layout effect, because a normal effect would delay every request until after the next
+  // paint.
   useLayoutEffect(() => {
     if (params === undefined) {
       setState(emptyQueryState)
@@ -102,7 +108,7 @@ export function useQuery<Q extends keyof Methods>(
           (result) => setState({ result, params, error: undefined, isSlow: false }),
           (error: Error) => {
             if (abortController.signal.aborted) return
-            // What stays on the screen is an older answer to this question, and to no other.
+            // On failure, keep an earlier result only if it was for the same parameters.
             setState((previous) => ({
               ...(isJsonEqual(previous.params, params) ? previous : emptyQueryState),
               error,
@@ -127,7 +133,7 @@ export function useQuery<Q extends keyof Methods>(
 export const isJsonEqual = (a: unknown, b: unknown): boolean =>
   JSON.stringify(a) === JSON.stringify(b)
 
-/** Of an element, whenever it changes. */
+/** Returns the width of an element, and renders again whenever it changes. */
 export function useWidth(ref: { readonly current: HTMLElement | null }): number {
   const [width, setWidth] = useState(800)
   useEffect(() => {

@@ -1,5 +1,5 @@
-// list.tsx: the keys of a level, or those that a search has found: what stands above and below the
-// rows, and where there are none.
+// This module renders the web UI's list pane, which shows the keys of a directory or the results of
+// a search. It contains the bars above and below the rows, and the empty states.
 import type { JSX } from 'preact'
 import { useLayoutEffect, useRef, useState } from 'preact/hooks'
 import { escapeInvisible, formatNumber, formatTime, splitKey } from '../model/format.js'
@@ -20,7 +20,7 @@ import { RowList } from './row-list.js'
 import type { RowListState } from './use-listing.js'
 
 interface ListPaneProps {
-  /** In a narrow window the levels are behind a button. */
+  /** Whether the directory tree is open. In a narrow window it is hidden behind a button. */
   isTreeOpen: boolean
   onToggleTree(): void
 }
@@ -68,7 +68,10 @@ export function ListPane({ isTreeOpen, onToggleTree }: ListPaneProps): JSX.Eleme
   )
 }
 
-/** What does not exist any more is found among what has changed since the history begins. */
+/**
+ * Renders a button that lists all changes since the oldest known revision, which is how a user
+ * finds deleted keys.
+ */
 function AllChangesButton(): JSX.Element | null {
   const { route, navigate, timeline } = useApp()
   if (route.at !== undefined || route.find !== undefined || timeline === undefined) return null
@@ -96,7 +99,7 @@ const formatSearchProgress = (
 ): string =>
   `${formatKeyCount(count)} found${isDone ? ' among' : ', looked at'} ${formatNumber(scannedCount)}`
 
-/** What has become of the level since a moment. */
+/** Renders the bar that summarizes how the directory has changed since the moment `at`. */
 function ChangesSinceBar({ at }: { at: string }): JSX.Element {
   const { route, sessionInfo, navigate, setIntent, rowList, timeline } = useApp()
   const { listing, error } = rowList
@@ -131,14 +134,15 @@ function ChangesSinceBar({ at }: { at: string }): JSX.Element {
   )
 }
 
-/** Finds what is typed, and goes to a path. */
+/** Renders the search field. Text that starts with `/` is a path to navigate to. */
 function SearchField(): JSX.Element {
   const { route, navigate, showToast } = useApp()
   const field = useRef<HTMLInputElement>(null)
   const { in: prefix, find = '' } = route
-  // A path is no search: it stands in the field alone.
+  // The field has its own state, because a typed path is not a search and does not appear in the
+  // route.
   const [inputText, setInputText] = useState(find)
-  // At once: a letter that is typed meanwhile would be lost.
+  // Use a layout effect, because a later update would overwrite a character typed in the meantime.
   useLayoutEffect(() => setInputText(find), [find, prefix])
   const goToPath = async (path: string): Promise<void> => {
     focusRows()

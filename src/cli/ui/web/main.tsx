@@ -1,5 +1,5 @@
-// main.tsx: the page of `tsctl ui`: the head, the ruler of moments, one of four views, and below
-// them the command that shows the same.
+// This module is the entry point of the web UI (`tsctl ui`). It owns the shared state and renders
+// the header, the timeline, one of the four views, and a footer with the equivalent tsctl command.
 import './bootstrap.js'
 import { type JSX, render } from 'preact'
 import { useCallback, useEffect, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks'
@@ -29,7 +29,10 @@ import { TimelineBar } from './timeline-bar.js'
 import { UnavailablePage } from './unavailable-page.js'
 import { useListing } from './use-listing.js'
 
-/** The part behind the #: what is looked at. A step can be taken back with the browser's button. */
+/**
+ * Keeps the route, which describes what the UI shows, in sync with the URL fragment and the
+ * browser's history.
+ */
 function useRoute(sessionInfo: SessionInfo): [Route, AppState['navigate']] {
   const readRoute = useCallback((): Route => {
     const route = parseRoute(location.hash)
@@ -48,7 +51,7 @@ function useRoute(sessionInfo: SessionInfo): [Route, AppState['navigate']] {
   }, [readRoute])
   const navigate = useCallback((changes: Partial<Route>, addsHistoryEntry = false): void => {
     const requested = { ...current.current, ...changes }
-    // Now is compared with nothing.
+    // The "only changed" filter needs a past moment to compare with.
     const next = requested.at === undefined ? { ...requested, isOnlyChanged: undefined } : requested
     const fragment = formatRoute(next)
     if (fragment === formatRoute(current.current)) return
@@ -59,7 +62,7 @@ function useRoute(sessionInfo: SessionInfo): [Route, AppState['navigate']] {
   return [route, navigate]
 }
 
-/** What others change, for as long as the page is open; after a break everything is read anew. */
+/** Subscribes to live updates while the page is open. After a reconnect, everything is reloaded. */
 function useLiveUpdates(
   sessionInfo: SessionInfo,
 ): [revision: number, news: LiveUpdate | undefined] {
@@ -71,13 +74,13 @@ function useLiveUpdates(
         let isFirst = true
         try {
           for await (const update of callStream('live', {}, abortController.signal)) {
-            // Behind a break nobody knows what has changed.
+            // Changes made while the stream was disconnected are unknown, so request a full reload.
             const hasMissedChanges = isFirst && update.revision > sessionInfo.revision
             setLiveUpdate(hasMissedChanges ? { ...update, rows: undefined } : update)
             isFirst = false
           }
         } catch {
-          // The questions of the page say what is wrong; here it is tried again.
+          // Other requests report the error to the user. This stream just reconnects.
         }
         await new Promise((resolve) => setTimeout(resolve, retryDelayMs))
       }
@@ -88,7 +91,10 @@ function useLiveUpdates(
   return [Math.max(sessionInfo.revision, liveUpdate?.revision ?? 0), liveUpdate]
 }
 
-/** Read anew from time to time; until then the page adds what it hears itself. */
+/**
+ * Loads the timeline, and reloads it every thousand revisions. In between, it adds the revisions
+ * that the UI observes itself.
+ */
 function useTimeline(revision: number, isReady: boolean): Timeline | undefined {
   const { result } = useQuery('timeline', isReady ? {} : undefined, Math.floor(revision / 1000))
   const observed = useRef<{ revision: number; time: number }[]>([])
@@ -104,7 +110,7 @@ function useTimeline(revision: number, isReady: boolean): Timeline | undefined {
 
 const healthPollIntervalMs = 5000
 
-/** Again and again: a member that dies brings no news. */
+/** Polls the cluster's health, because the failure of a member produces no live update. */
 function useClusterHealth(sessionInfo: SessionInfo, isReady: boolean): AppState['cluster'] {
   const [pollCount, setPollCount] = useState(0)
   useEffect(() => {
@@ -114,7 +120,10 @@ function useClusterHealth(sessionInfo: SessionInfo, isReady: boolean): AppState[
   return useQuery('cluster', sessionInfo.kind === 'cluster' && isReady ? {} : undefined, pollCount)
 }
 
-/** Whoever moves through a list has no time for the past of each key. */
+/**
+ * The history is loaded only after a key has been selected for this long, so that moving through
+ * the list does not load every key's history.
+ */
 const historyDebounceMs = 150
 
 function useKeyHistory(
@@ -145,7 +154,7 @@ function App({ sessionInfo, openSource }: AppProps): JSX.Element {
   const [revision, liveUpdate] = useLiveUpdates(sessionInfo)
   const rowList = useListing(route, liveUpdate, sessionInfo)
   const [isReady, setReady] = useState(false)
-  // Behind the first picture with rows, which other answers would hold up.
+  // Other requests wait until the first rows are rendered, because they would delay those rows.
   const isListSettled = rowList.isLoaded || rowList.error !== undefined
   useEffect(() => setReady((previous) => previous || isListSettled), [isListSettled])
   const timeline = useTimeline(revision, isReady)
@@ -166,7 +175,7 @@ function App({ sessionInfo, openSource }: AppProps): JSX.Element {
     setIntent(undefined)
     setEditing(undefined)
     showToast(formatWriteResult(written))
-    // Focus always has a place.
+    // If the focused element has been removed, move the focus to the list.
     requestAnimationFrame(() => {
       if (document.activeElement === document.body) focusRows()
     })
@@ -254,7 +263,7 @@ function CurrentView(): JSX.Element {
   )
 }
 
-/** Between two columns; it can be dragged. */
+/** Renders a draggable divider between two columns. */
 function ColumnResizer({
   cssVariable,
   minWidth,
@@ -321,7 +330,7 @@ function Footer(): JSX.Element {
   )
 }
 
-/** What the page is about, as the address says. */
+/** Renders the UI for the source (a cluster, file or backup) that the URL names. */
 function Root(): JSX.Element {
   const [source, setSource] = useState(() => parseRoute(location.hash).of)
   useEffect(() => {
@@ -337,7 +346,7 @@ function Root(): JSX.Element {
   return <SessionLoader key={source ?? ''} source={source} openSource={openSource} />
 }
 
-/** Until the source answers. */
+/** Shows a waiting or error page until the source responds, and then the UI. */
 function SessionLoader({
   source,
   openSource,
@@ -346,7 +355,7 @@ function SessionLoader({
   openSource: AppState['openSource']
 }): JSX.Element {
   const { result: sessionInfo, error, isSlow } = useQuery('start', { includeRows: true })
-  // What it was about at first stays; what changes comes by itself.
+  // Keep the first result. Later changes arrive as live updates.
   const firstResult = useRef(sessionInfo)
   firstResult.current ??= sessionInfo
   if (firstResult.current !== undefined)

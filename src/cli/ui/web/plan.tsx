@@ -1,5 +1,6 @@
-// plan.tsx: what a change would do, and the one button that does it. Editing a value, deleting,
-// putting back and undoing look the same: shown first, guarded, written, and undone the same way.
+// This module renders the web UI's value editor and its plans. A plan is the preview of a change,
+// with a button that executes it. Edits, deletions, restores and undos all work the same way: they
+// are previewed, checked against guards, and written, and they can be undone.
 import type { JSX } from 'preact'
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
 import { toDiffLines } from '../model/diff-lines.js'
@@ -17,11 +18,11 @@ const changeSymbols: Readonly<Record<ChangeKind, string>> = {
   deleted: '−',
 }
 
-/** What is asked for now, and nothing else on this side of the page. */
+/** Renders the plan for the current intent in place of the detail pane. */
 export function PlanView(): JSX.Element {
   const { intent, setIntent } = useApp()
   const { result, params, error, isSlow } = useQuery('plan', intent)
-  // Nobody confirms what they have asked for before.
+  // Ignore the plan of an earlier intent, so that the user cannot confirm it by mistake.
   const plan = isJsonEqual(params, intent) ? result : undefined
   const container = useRef<HTMLElement>(null)
   useLayoutEffect(() => container.current?.focus(), [plan])
@@ -91,7 +92,10 @@ const RejectionNotice = ({ reason }: { reason: string }): JSX.Element => (
   </p>
 )
 
-/** The guard in words, and the button. A plan that is refused has none. */
+/**
+ * Renders the confirm and cancel buttons. A rejected plan shows the reason instead of a confirm
+ * button.
+ */
 function PlanActions({
   plan,
   onCancel,
@@ -138,14 +142,17 @@ function PlanActions({
   )
 }
 
-/** Between the last letter and the look at what it would do. */
+/** The delay between the last keystroke and the request for a plan. */
 const planDebounceMs = 250
 
-/** The text as it stands, what it was made of, and what writing it would do. */
+/**
+ * Holds the editor's state: the current text, the version that it is based on, and the plan for
+ * writing it.
+ */
 function useDraft(value: ValueDetails | undefined) {
   const { route, liveUpdate } = useApp()
   const [name, setName] = useState(value?.key ?? route.in)
-  // Its layout is for whoever edits it; what is written is laid out as it was.
+  // Single-line JSON is indented only for editing. It is written back in its original format.
   const [layout] = useState(() => indentForEditing(value?.stored ?? ''))
   const [text, setText] = useState(layout?.text ?? value?.stored ?? '')
   const [base, setBase] = useState({ revision: value?.revision ?? 0, stored: value?.stored ?? '' })
@@ -174,7 +181,7 @@ function useDraft(value: ValueDetails | undefined) {
     isNew,
     isChanged: stored !== base.stored,
     breaksJson: isJsonContainer(base.stored) && !isJsonContainer(stored),
-    /** What somebody else has written meanwhile. */
+    /** The current value, if another client has changed the key since editing began. */
     conflictingValue: value !== undefined && value.revision !== base.revision ? value : undefined,
     displayedPlan: intent === undefined ? undefined : result,
     plan: isCurrent && error === undefined ? result : undefined,
@@ -182,14 +189,17 @@ function useDraft(value: ValueDetails | undefined) {
   }
 }
 
-/** A value in a field, with its plan below. Undefined: a new key. */
+/**
+ * Renders the editor for `value`, with the plan below it. If `value` is undefined, it creates a new
+ * key.
+ */
 export function Editor({ value }: { value: ValueDetails | undefined }): JSX.Element {
   const { setEditing, showToast } = useApp()
   const draft = useDraft(value)
   const { name, text, conflictingValue, isNew } = draft
   const valueField = useRef<HTMLTextAreaElement>(null)
   const nameField = useRef<HTMLInputElement>(null)
-  // At once: somebody may go on typing.
+  // Focus before the next paint, because the user may keep typing.
   useLayoutEffect(() => (isNew ? nameField : valueField).current?.focus(), [isNew])
   const cancel = (): void => {
     setEditing(undefined)

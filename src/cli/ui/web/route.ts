@@ -1,15 +1,22 @@
-// address.ts: what is on the screen, as the part of the address behind the #: it can be copied,
-// goes back and forth with the browser, and survives a reload.
+// This module converts between the web UI's route, which describes what it shows, and the URL
+// fragment. A route in the URL can be copied, works with the browser's back and forward buttons,
+// and survives a reload.
 //
 //     #keys?in=/app/&key=/app/mode&at=1800
 import type { ViewLocation } from '../model/equivalent-command.js'
 
 export interface Route extends ViewLocation {
-  /** Another source than the page was started for: see screen/desks.ts. */
+  /**
+   * The context name or backup directory to show, if it is not the source that the UI was started
+   * with.
+   */
   readonly of?: string | undefined
 }
 
-/** What a change left, rather than what was there before it, and the older side of a comparison. */
+/**
+ * Returns the moment that a restore goes back to: the state after the selected change, or else the
+ * older side of the comparison, or else the moment being viewed.
+ */
 export const momentToRestore = ({ to, from, at }: Route): string | undefined => to ?? from ?? at
 
 const views = ['keys', 'space', 'cluster', 'access'] as const
@@ -44,7 +51,10 @@ export function formatRoute({ view, isOnlyChanged, ...fields }: Route): string {
   return `#${view}${parts.length > 0 ? `?${parts.join('&')}` : ''}`
 }
 
-/** Slashes stay, so that people can read it. A byte that is no text is %HH, as every other one. */
+/**
+ * Percent-encodes text, but keeps slashes for readability. A byte that is not valid UTF-8 becomes
+ * %HH like any other byte.
+ */
 const encodeParam = (text: string): string =>
   text.replace(/[\udc80-\udcff]|[^\udc80-\udcff]+/gu, (part) => {
     const code = part.charCodeAt(0)
@@ -58,7 +68,7 @@ function decodeParam(text: string): string {
   try {
     return decodeURIComponent(text)
   } catch {
-    // Some bytes are no text: each of those stands for itself.
+    // The text contains invalid UTF-8, so decode the affected runs byte by byte.
     return text.replace(/(%[0-9a-f]{2})+/gi, (run) => {
       try {
         return decodeURIComponent(run)

@@ -1,5 +1,6 @@
-// rows.tsx: keys with their values, so that eighty settings are read without a click. Only the rows
-// in sight are on the page, however many there are.
+// This module renders the web UI's list of keys. Each row has a preview of the value, so that many
+// settings can be read without clicking. The list is virtualized: only the visible rows are in the
+// DOM.
 import type { JSX } from 'preact'
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
 import {
@@ -19,10 +20,13 @@ import { useVirtualScroll } from './virtual-scroll.js'
 
 const rowHeight = 24
 
-/** Rows above and below those in sight, for whoever scrolls fast. */
+/** The number of extra rows rendered above and below the viewport, for fast scrolling. */
 const overscanRows = 10
 
-/** Where a list has to be so that a row is in sight, below the heads. */
+/**
+ * Returns the scroll offset nearest to `top` at which the row at `index` is visible below the
+ * column headers.
+ */
 function scrollTopToReveal(
   index: number,
   { top, height }: { top: number; height: number },
@@ -31,7 +35,7 @@ function scrollTopToReveal(
   return Math.min(rowTop, Math.max(top, rowTop + 2 * rowHeight - height))
 }
 
-/** The rows in sight, and the chosen one if it is among those that are here. */
+/** Computes the rows in the viewport, and the index of the selected row if it is loaded. */
 function useViewport(container: { readonly current: HTMLElement | null }) {
   const { route, rowList, isReady } = useApp()
   const { listing, search, setVisibleRange, isLoaded } = rowList
@@ -53,10 +57,11 @@ function useViewport(container: { readonly current: HTMLElement | null }) {
   const lastScrolled = useRef({ list: '', place: '' })
   useLayoutEffect(() => {
     if (!isLoaded) return
-    // It begins where its row is in the middle.
+    // The first list keeps its initial offset, which centers the selected row. A different list
+    // starts at the top.
     let targetTop = ['', listId].includes(lastScrolled.current.list) ? top : 0
     lastScrolled.current.list = listId
-    // What is chosen comes into sight once: whoever scrolls on is not brought back.
+    // Scroll to the selected row only once, so that the user can scroll away from it.
     if (selectedIndex !== undefined && lastScrolled.current.place !== selectionId) {
       targetTop = scrollTopToReveal(selectedIndex, {
         top: targetTop,
@@ -72,7 +77,7 @@ function useViewport(container: { readonly current: HTMLElement | null }) {
   return { scrolling, reveal, first, rows, selectedIndex, pageRows, count, isGrowing }
 }
 
-/** Chooses rows by their place. Whoever is faster than the rows gets there once they have come. */
+/** Selects rows by index. If the target row is not loaded yet, it is selected when it arrives. */
 function useRowSelection({ scrolling, reveal, count, isGrowing }: ReturnType<typeof useViewport>) {
   const { route, navigate, rowList } = useApp()
   const { listing, isLoaded, setVisibleRange } = rowList
@@ -90,13 +95,13 @@ function useRowSelection({ scrolling, reveal, count, isGrowing }: ReturnType<typ
     setPendingMove(row === undefined ? { index, route } : undefined)
     if (row === undefined) return
     select(row)
-    // It may have been chosen before, and out of sight since.
+    // The row may already have been selected and then scrolled out of view.
     const rowIndex = indexOfKey(listing, row.key)
     if (rowIndex !== undefined) reveal(rowIndex)
   }
   useLayoutEffect(() => {
     if (pendingIndex === undefined || !isLoaded) return
-    // What is looked at comes next.
+    // Scroll to the target so that its page is loaded next.
     const rowIndex = Math.max(0, Math.min(pendingIndex, count))
     scrolling.scrollTo(rowIndex * rowHeight)
     setVisibleRange(rowIndex, rowIndex + 1)
@@ -111,7 +116,7 @@ export function RowList(): JSX.Element {
   const viewport = useViewport(container)
   const { scrolling, first, rows, selectedIndex, pageRows, count, isGrowing } = viewport
   const { select, moveTo, pendingIndex, cancelMove } = useRowSelection(viewport)
-  // Focus has a place from the beginning on, and after a look at another view.
+  // Focus the list on startup and on return from another view, unless something else has the focus.
   useLayoutEffect(() => {
     if (document.activeElement === document.body) container.current?.focus()
   }, [])
@@ -174,7 +179,10 @@ export function RowList(): JSX.Element {
 const pastColumnTitle = (at: string, timeline: Timeline | undefined): string =>
   timeline === undefined ? 'Then' : formatMoment(at, timeline, Date.now())
 
-/** When it was; where nobody knows, the revision. What is older than the history says nothing. */
+/**
+ * Formats the time of a row's last change, or its revision if the time is unknown. A change that
+ * predates the history yields ''.
+ */
 function formatLastChange({ revision }: Row, { oldest, observations }: Timeline): string {
   const time = revisionTime(observations, revision)
   if (time !== undefined) return formatAge(time.to, Date.now())
@@ -182,7 +190,7 @@ function formatLastChange({ revision }: Row, { oldest, observations }: Timeline)
 }
 
 interface ListNavigation {
-  /** The index of the chosen row; -1: there is none. */
+  /** The index of the selected row, or -1 if there is none. */
   readonly from: number
   readonly pageRows: number
   moveTo(index: number): void
@@ -193,7 +201,7 @@ function handleListKey(
   event: KeyboardEvent,
   { from, pageRows, moveTo, goToParent }: ListNavigation,
 ): void {
-  // Ctrl Enter writes, and Alt ← is the browser's.
+  // Ignore modified keys: Ctrl+Enter confirms a write, and Alt+Left belongs to the browser.
   if (event.ctrlKey || event.metaKey || event.altKey) return
   const focusValue = (): void => document.querySelector<HTMLElement>('.shown')?.focus()
   const actions: Readonly<Record<string, () => void>> = {
@@ -217,14 +225,14 @@ function handleListKey(
 
 interface KeyRowProps {
   row: Row
-  /** From 1, among `count`; -1: nobody knows how many. */
+  /** The 1-based position among `count` rows. `count` is -1 if the total is unknown. */
   position: number
   count: number
   top: number
   isSelected: boolean
   isPast: boolean
   isNew: boolean
-  /** The key above, whose folder need not be read again. */
+  /** The key of the previous row. A directory that repeats from that row is de-emphasized. */
   previousKey: string | undefined
   lastChangeText: string
   onSelect(): void
@@ -314,12 +322,12 @@ function ValuePreview({
   )
 }
 
-/** With what was looked for marked. */
+/** Highlights the first occurrence of the search text `find`. */
 function highlightMatch(text: string, find: string | undefined): JSX.Element | string {
   const matchStart = find ? text.toLowerCase().indexOf(find.toLowerCase()) : -1
   if (find === undefined || matchStart < 0) return text
   const matchEnd = matchStart + find.length
-  // What is far behind would not be in sight.
+  // Shorten the text before a distant match, which would otherwise be out of view.
   const leadingText =
     matchStart > 24 ? `…${text.slice(matchStart - 16, matchStart)}` : text.slice(0, matchStart)
   return (

@@ -1,11 +1,12 @@
-// keyboard.ts: the letters of the page, which are those of `tsctl browse`. What has the focus
-// handles its own keys first: lists move by arrows, fields take letters.
+// This module implements the global keyboard shortcuts of the web UI, which match those of `tsctl
+// browse`. The focused element handles a key first: lists take the arrow keys, and text fields take
+// letters.
 
 import { copyText } from './components.js'
 import type { AppState } from './hooks.js'
 import { momentToRestore } from './route.js'
 
-/** For the box behind `?`. */
+/** The shortcuts and their descriptions, for the help that `?` opens. */
 export const shortcutHelp: readonly (readonly [keys: string, what: string])[] = [
   ['/', 'find, or go to a path'],
   ['j k ↓ ↑', 'next key, previous key'],
@@ -26,18 +27,18 @@ export const shortcutHelp: readonly (readonly [keys: string, what: string])[] = 
 
 const findElement = (selector: string): HTMLElement | null => document.querySelector(selector)
 
-/** As if the key had been pressed there. */
+/** Dispatches a key press to the element that matches `selector`. */
 function dispatchKey(selector: string, key: string): void {
   findElement(selector)?.dispatchEvent(new KeyboardEvent('keydown', { key, bubbles: true }))
 }
 
-/** Looks for what is still to come. */
+/** Observes the DOM for an element that has not been rendered yet. */
 const elementObserver = new MutationObserver(() => tryPendingAction())
 let tryPendingAction = (): void => undefined
 
 /**
- * Acts on an element as soon as it is there: people are faster than answers. The next key, or a
- * click, ends the wait.
+ * Clicks or focuses an element as soon as it exists, because the user may press a key before the
+ * data has loaded. The next key press or click cancels the wait.
  */
 function whenRendered(selector: string, ...methods: readonly ('click' | 'focus')[]): void {
   tryPendingAction = () => {
@@ -65,7 +66,10 @@ export function handleShortcut(event: KeyboardEvent, app: AppState): void {
   action()
 }
 
-/** One step: the change, the search, the comparison, the moment, the key. */
+/**
+ * Handles Esc by leaving one thing: the editor, the plan, the view, the search, the comparison, the
+ * moment or the key, in that order.
+ */
 function goBack({ route, navigate, intent, setIntent, editing, setEditing }: AppState): void {
   if (editing !== undefined) setEditing(undefined)
   else if (intent !== undefined) setIntent(undefined)

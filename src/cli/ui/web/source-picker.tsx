@@ -1,11 +1,11 @@
-// sources.tsx: the clusters and backups that the page can go to.
+// This module renders the list of the clusters and backups that the web UI can switch to.
 import type { JSX } from 'preact'
 import { useEffect, useRef } from 'preact/hooks'
 import { escapeInvisible, formatAge, formatTime } from '../model/format.js'
 import { useQuery } from './hooks.js'
 
 interface SourcePickerProps {
-  /** The name or the folder of what is looked at. */
+  /** The context name or backup directory that is currently shown. */
   current: string | undefined
   onSelect(source: string): void
 }
@@ -14,7 +14,7 @@ export function SourcePicker({ current, onSelect }: SourcePickerProps): JSX.Elem
   const { result } = useQuery('sources', {})
   const list = useRef<HTMLDivElement>(null)
   useEffect(() => {
-    // They come after the box has opened.
+    // The list loads after the popover has opened, so the popover could not focus it.
     if (list.current?.closest('.box')) list.current.querySelector('button')?.focus()
   }, [result])
   if (result === undefined) return null

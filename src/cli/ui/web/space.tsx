@@ -1,5 +1,5 @@
-// space.tsx: what takes the space: the database file of a member, and below it the names of a level
-// as areas and as a list.
+// This module renders the space view of the web UI: a breakdown of a member's database file, and
+// below it the entries of a directory by size, as a treemap and as a list.
 import type { JSX } from 'preact'
 import { useEffect, useRef, useState } from 'preact/hooks'
 import { escapeInvisible, formatNumber, formatSize, splitKey } from '../model/format.js'
@@ -18,7 +18,10 @@ const totalBytes = ({ bytes, pastBytes = 0 }: Usage): number => bytes + pastByte
 
 export function SpaceView(): JSX.Element {
   const { route } = useApp()
-  /** Of the copy that tells of old revisions; undefined: nobody has asked for it. */
+  /**
+   * The revision of the database copy that shows the size of old revisions, or undefined if none
+   * was downloaded.
+   */
   const [copyRevision, setCopyRevision] = useState<number>()
   const params = { prefix: route.in, at: route.at }
   const { result, error, isSlow } = useQuery('space', params, copyRevision)
@@ -62,7 +65,10 @@ export function SpaceView(): JSX.Element {
   )
 }
 
-/** Asked for only by a person who has read what it takes. */
+/**
+ * Renders the button that downloads a database copy. The download is never automatic, and the label
+ * states its size.
+ */
 function OldRevisionsButton({
   copy: { name, role, size: bytes, revision },
   onDownloaded,
@@ -99,7 +105,7 @@ function OldRevisionsButton({
   )
 }
 
-/** The parts of the file, each with what gives it free. */
+/** Renders the parts of the database file, each with the operation that reclaims it. */
 function DatabaseFileBar({
   file,
   keyBytes,
@@ -117,7 +123,7 @@ function DatabaseFileBar({
       ? (['old', inUse - currentBytes, 'old revisions and tables', 'go with a compaction'] as const)
       : (['old', inUse, 'in use', ''] as const),
     ['free', file.size - inUse, 'free pages', 'go with defrag'] as const,
-    // Servers before 3.6 do not tell it.
+    // Servers before etcd 3.6 do not report their quota.
     ...(quota === undefined
       ? []
       : [['room', Math.max(0, quota - file.size), `left of ${formatSize(quota)}`, ''] as const]),

@@ -1,6 +1,6 @@
-// ruler.tsx: every moment that can be gone to, drawn: see screen/ruler.ts. It shows only what the
-// page knows anyway: when the keys in the list were changed, what its own watch saw, the history of
-// the chosen key, and what the backup tells.
+// This module renders the web UI's timeline, a slider over all revisions that can be viewed. It
+// marks only what the UI has already loaded: the last changes of the listed keys, the revisions
+// that its watch observed, the history of the selected key, and the backup's snapshots and times.
 import type { JSX } from 'preact'
 import { useMemo, useRef, useState } from 'preact/hooks'
 import { formatTime } from '../model/format.js'
@@ -19,9 +19,9 @@ import {
 import { useApp, useWidth } from './hooks.js'
 
 const height = 32
-/** Of the compacted part, which has no room for more. */
+/** The fixed width in pixels of the hatched area that stands for compacted revisions. */
 const compactedWidth = 40
-/** Of `22 Dec 14:05`, with its distance. */
+/** The width in pixels of the label `22 Dec 14:05`, including its spacing. */
 const labelWidth = 78
 
 export function TimelineBar(): JSX.Element {
@@ -161,7 +161,10 @@ function Ticks({ timeline, scale, changes, at }: TicksProps): JSX.Element {
   )
 }
 
-/** A tick for each revision; where they would touch, one every few pixels. */
+/**
+ * Returns an SVG path with a tick for each revision, or with one every few pixels if the ticks
+ * would touch.
+ */
 function revisionTicksPath(scale: TimelineScale): string {
   const { oldest, newest, offset, length } = scale
   const spacing = Math.max(3, length / Math.max(1, newest - oldest))
@@ -213,7 +216,10 @@ interface ChangeRevisions {
   readonly key: readonly number[]
 }
 
-/** Revisions at which something changed on the level, and the chosen key. */
+/**
+ * Returns the revisions at which the listed keys last changed, and those at which the selected key
+ * changed.
+ */
 function useChangeRevisions(): ChangeRevisions {
   const { rowList, history } = useApp()
   const directory = useMemo(

@@ -1,7 +1,7 @@
-// squares.ts: a rectangle divided among things in proportion to their sizes, each part as close to
-// a square as its neighbours allow. Things come from the largest to the smallest. They are laid in
-// strips along the shorter side of what is free; a strip takes the next thing as long as that makes
-// its worst part squarer.
+// This module computes a squarified treemap: it divides a rectangle among items in proportion to
+// their sizes, keeping each tile as close to a square as possible. Items must be sorted from
+// largest to smallest. They are laid out in strips along the shorter side of the free area, and a
+// strip takes the next item as long as that improves its worst aspect ratio.
 //
 //     ┌───────┬───┐
 //     │       │ b │
@@ -64,7 +64,7 @@ export function layOutTreemap<T>(
   return tiles
 }
 
-/** How far the longest part of a strip is from a square; 1: all are squares. */
+/** Returns the worst aspect ratio of the tiles in a strip. It is 1 if all of them are squares. */
 function worstRatio(areas: readonly number[], areaSum: number, side: number): number {
   const thickness = areaSum / side
   return Math.max(...areas.map((area) => Math.max(thickness ** 2 / area, area / thickness ** 2)))

@@ -1,5 +1,6 @@
-// no-answer.tsx: instead of the page, as long as a cluster does not answer or a backup cannot be
-// read: what was seen, what helps, and where else to look. It is tried again by itself.
+// This module renders the page that replaces the web UI while a cluster is unreachable or a backup
+// is unreadable. It shows the error with its suggested remedy, and the other sources that the user
+// can open. The failed request is retried automatically.
 import type { JSX } from 'preact'
 import { escapeInvisible } from '../model/format.js'
 import { AskError, isRetryable } from './api-client.js'

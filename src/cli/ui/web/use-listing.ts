@@ -1,5 +1,6 @@
-// use-listing.ts: the rows of the address: what is asked for and when, and what others change
-// there. The rows before stay until the first new ones are here.
+// The `useListing` hook loads the rows (keys with value previews) for the web UI's current route.
+// It decides which pages to request and when, and applies live updates to them. The previous rows
+// stay visible until the first new ones arrive.
 import { useCallback, useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
 import {
   emptyListing,
@@ -19,22 +20,26 @@ import { callMethod, callStream, isRetryable, retryDelayMs } from './api-client.
 import type { Route } from './route.js'
 
 interface ListingState {
-  /** What the rows are about. */
+  /** The identity of the query that the rows belong to. */
   readonly id: string
   readonly listing: Listing
-  /** Every change up to this one is in the rows. */
+  /** The rows reflect every change up to this revision. */
   readonly revision: number
-  /** Of a search: how many keys it has looked at, and whether it still looks. */
+  /** The progress of a search: how many keys it has scanned, and whether it has finished. */
   readonly search: { scannedCount: number; isDone: boolean } | undefined
   readonly error: Error | undefined
 }
 
+/** The rows of the current route, with their loading state. */
 export interface RowListState extends Omit<ListingState, 'id' | 'revision'> {
-  /** False: the first rows are still to come, and what is here is about something else. */
+  /**
+   * Whether the rows belong to the current route. If false, they are left over from the previous
+   * route.
+   */
   readonly isLoaded: boolean
-  /** Says which rows are looked at, so that they come. */
+  /** Reports which rows are visible, so that they are loaded. */
   setVisibleRange(from: number, to: number): void
-  /** Asks once more for what was refused. */
+  /** Retries a load that failed. */
   retry(): void
 }
 
@@ -52,7 +57,8 @@ export function useListing(
   const [state, setState] = useState(() => initialState(sessionInfo))
   const loaderRef = useRef<ListingLoader | undefined>(undefined)
   useLayoutEffect(() => {
-    // Of what was shown before nobody has followed the changes.
+    // Only the first loader reuses the existing rows. Rows that were shown earlier may have missed
+    // live updates.
     const existingState = loaderRef.current === undefined ? state : emptyState
     const key = route.key ?? loaderRef.current?.firstVisibleKey(route)
     const loader = new ListingLoader({ ...route, key }, setState, existingState)
@@ -75,41 +81,50 @@ export function useListing(
   }
 }
 
-/** A search tells no revision. */
+/** The defaults for a page built from search results, which have no revision. */
 const pageDefaults = { hasMore: false, revision: 0, skipped: 0, after: undefined }
 
 const emptyFields = { listing: emptyListing, revision: 0, search: undefined, error: undefined }
 const emptyState: ListingState = { ...emptyFields, id: '' }
 
-/** The first rows have come with the page. */
+/** Builds the initial state from the rows that arrived with the `start` response. */
 function initialState({ prefix, at, rows }: SessionInfo): ListingState {
   if (rows === undefined) return emptyState
   const id = queryId({ in: prefix, at })
   return { ...emptyFields, id, listing: withPage(emptyListing, 0, rows), revision: rows.revision }
 }
 
-/** Looking at a list anew after each change of a busy cluster would be all that a page does. */
+/**
+ * The minimum delay before a reload. Without it, a busy cluster would keep the UI reloading
+ * constantly.
+ */
 const minReloadDelayMs = 1000
 
-/** After an answer that took long, the cluster has its peace for so many times as long. */
+/**
+ * After a slow response, the next reload waits this many times as long as the response took, to
+ * limit the load on the cluster.
+ */
 const reloadBackoffFactor = 5
 
-/** Of one address, until another one is looked at. */
+/** Loads the rows of one query. It is replaced when the query changes. */
 class ListingLoader {
   readonly #query: ListingQuery
   readonly #publish: (state: ListingState) => void
   readonly #abortController = new AbortController()
   #state: ListingState
   #visibleRange = { from: 0, to: 0 }
-  /** The key that somebody goes to. */
+  /** The key that the user has navigated to, whose page is loaded first. */
   #targetKey: string | undefined
   #isLoading = false
   #isCounted = false
   #isReloadScheduled = false
-  /** When there may be another look after a change. */
+  /** The earliest time at which a change may trigger the next reload. */
   #nextReloadAtMs = 0
   #retryTimer: ReturnType<typeof setTimeout> | undefined
-  /** News that came while rows were on their way, which may be older. */
+  /**
+   * The live updates that arrived during a request. They are applied again, because the response
+   * may be older than they are.
+   */
   #updatesDuringLoad: LiveUpdate[] = []
 
   constructor(
@@ -126,7 +141,8 @@ class ListingLoader {
 
   start(): void {
     const { find } = this.#query
-    // The first rows have come with the page: the next ones wait until these are on the screen.
+    // The first rows arrived with the `start` response. Further pages are loaded once those are
+    // rendered.
     if (this.#state.listing !== emptyListing) return
     const loading = find === undefined ? this.#loadMissingPages() : this.#search(find)
     loading.catch((error: Error) => {
@@ -138,9 +154,9 @@ class ListingLoader {
 
   setVisibleRange(visibleRange: { from: number; to: number }): void {
     this.#visibleRange = visibleRange
-    // Nothing was here yet: begin() is at it.
+    // If no rows are loaded yet, `start()` is still loading them.
     if (this.#state.listing === emptyListing || this.#query.find !== undefined) return
-    // What is here stays when there is no answer, and what is missing is asked for again.
+    // On failure, keep the loaded rows and retry the missing pages.
     this.#loadMissingPages().catch((error: Error) => {
       clearTimeout(this.#retryTimer)
       if (isRetryable(error))
@@ -154,7 +170,10 @@ class ListingLoader {
     if (needsPage) this.setVisibleRange(this.#visibleRange)
   }
 
-  /** Another moment is about the same keys: what is looked at stays in sight. */
+  /**
+   * Returns the first visible key if `next` differs only in its moment, so that the same keys stay
+   * in view.
+   */
   firstVisibleKey(next: ListingQuery): string | undefined {
     const isSameQuery =
       queryId({ ...next, at: undefined }) === queryId({ ...this.#query, at: undefined })
@@ -170,7 +189,7 @@ class ListingLoader {
     const changedRows = rows?.filter(({ key }) => key.startsWith(prefix))
     if (changedRows?.length === 0) return
     if (changedRows !== undefined && at === undefined) {
-      // What a search has found stays found.
+      // In search results, update the existing matches but do not add new keys.
       const applicableRows =
         find === undefined ? changedRows : changedRows.filter(({ key }) => this.#hasKey(key))
       this.#updateState({ listing: withChanges(this.#state.listing, applicableRows) })
@@ -193,7 +212,7 @@ class ListingLoader {
     this.#abortController.abort()
   }
 
-  /** The next one that is missing, and so on. */
+  /** Loads missing pages one after another until none is needed. */
   async #loadMissingPages(): Promise<void> {
     if (this.#isLoading) return
     const { in: prefix, at, isOnlyChanged } = this.#query
@@ -211,7 +230,7 @@ class ListingLoader {
             : await callMethod('rows', { prefix, ...pageBounds, at }, this.#abortController.signal)
         this.#nextReloadAtMs = Date.now() + reloadBackoffFactor * (Date.now() - requestedAtMs)
         const listing = withPage(this.#state.listing, index, result)
-        // Whoever goes to a key looks at its row next.
+        // The row of the target key is about to be scrolled into view.
         const from =
           pageBounds.near === undefined ? undefined : indexOfKey(listing, pageBounds.near)
         if (from !== undefined) this.#visibleRange = { from, to: from + 1 }
@@ -227,10 +246,13 @@ class ListingLoader {
     }
   }
 
-  /** Of a page in which little has changed, what was found so far is shown. */
+  /**
+   * Loads a page of changed keys. That can be slow if few keys changed, so partial results are
+   * shown.
+   */
   async #loadChangedPage(index: number, params: RowsParams): Promise<RowPage> {
     let result: RowPage = { ...pageDefaults, rows: [] }
-    // What is looked at again stays until all of it is there.
+    // When a page is reloaded, its old rows stay until the new result is complete.
     const isNew = this.#state.listing.pages[index]?.rows === undefined
     for await (const batch of callStream('changes', params, this.#abortController.signal)) {
       result = batch
@@ -251,18 +273,18 @@ class ListingLoader {
     return targetPage ?? nextPageToLoad(listing, this.#visibleRange)
   }
 
-  /** So that rows far down have their places, too. */
+  /** Loads the total key count, so that rows that are not loaded yet have positions too. */
   async #loadCount(): Promise<void> {
     this.#isCounted = true
     const { in: prefix, at, isOnlyChanged } = this.#query
-    // Nobody knows how many have changed before all are compared.
+    // The number of changed keys is unknown until all keys have been compared.
     if (isOnlyChanged) return
-    // Beside what is there now stands what was there then.
+    // A comparison lists both current and past keys, so count both and use the larger number.
     const moments = new Set([undefined, at])
     const requests = Array.from(moments, (moment) =>
       callMethod('counts', { prefixes: [prefix], at: moment }, this.#abortController.signal),
     )
-    // Without it the rows come one page after the other.
+    // If counting fails, the list still works, but grows one page at a time.
     const results = await Promise.all(requests).catch(() => [])
     const count = Math.max(...results.flatMap(({ counts }) => counts))
     if (count > 0) this.#updateState({ listing: withCount(this.#state.listing, count) })

@@ -1,18 +1,25 @@
-// scrolling.ts: where somebody is in a list that is taller than an element can be: Chromium ends at
-// 33 million pixels, Firefox at 17, and both sooner when the page is enlarged. The element is lower
-// then. Near both ends a pixel of it is a pixel of the list, and what is between is pressed:
+// This module scrolls a list that is taller than a DOM element can be. Chromium's limit is 33
+// million pixels and Firefox's is 17 million, and both are lower when the page is zoomed in. The
+// element is therefore shorter than the list. Near both ends their pixels map one to one, and the
+// middle is compressed:
 //
-//     list       0 ─── end ─────────────────────────────── height - end ─── height
-//     element    0 ─── end ─────── heightMax - end ─── heightMax
+//     list       0 ─── edgeHeight ────────────────────── height - edgeHeight ─── height
+//     element    0 ─── edgeHeight ─── maxHeight - edgeHeight ─── maxHeight
 import { useLayoutEffect, useState } from 'preact/hooks'
 
 const maxHeight = 8_000_000
 const edgeHeight = maxHeight / 4
 
-/** The scroll bar moves farther with half a pixel; a wheel not even in a slow frame. */
+/**
+ * A larger scroll step than this comes from the scroll bar. Dragging it half a pixel moves farther,
+ * and a wheel does not move this far even in a slow frame.
+ */
 const minJumpPixels = 2000
 
-/** A place in something of one height, in something of another. */
+/**
+ * Maps an offset in something of height `from` to the corresponding offset in something of height
+ * `to`.
+ */
 function mapOffset(offset: number, { from, to }: { from: number; to: number }): number {
   if (offset <= edgeHeight || from === to) return offset
   if (from - offset <= edgeHeight) return to - (from - offset)
@@ -20,18 +27,21 @@ function mapOffset(offset: number, { from, to }: { from: number; to: number }): 
 }
 
 interface VirtualScroll {
-  /** The first pixel of the list that is in sight. */
+  /** The offset in the list of the first visible pixel. */
   readonly top: number
-  /** Of the element. */
+  /** The height of the element. */
   readonly height: number
-  /** What is at a pixel of the list stands so much higher in the element. */
+  /** The amount to subtract from an offset in the list to get the offset in the element. */
   readonly shift: number
-  /** The element was scrolled. */
+  /** Handles a scroll event of the element. */
   onScroll(): void
   scrollTo(top: number): void
 }
 
-/** `height` is that of the list; `first`: where it begins, until the element is there. */
+/**
+ * Tracks the scroll position of a list that is `height` pixels tall. `initialTop` returns the
+ * offset to use until the element is mounted.
+ */
 export function useVirtualScroll(
   container: { readonly current: HTMLElement | null },
   { height, initialTop }: { height: number; initialTop(): number },
@@ -61,8 +71,8 @@ export function useVirtualScroll(
       expectedScrollTop,
       scrollHeight - clientHeight - expectedScrollTop,
     )
-    // Wheel and fingers go from row to row, wherever that is. The bar falls behind by it, and is
-    // put right before it comes to an end too early.
+    // A jump follows the scroll bar. Wheel and touch scrolling move the list pixel for pixel, so
+    // the bar drifts; it is corrected before it would reach an end too early.
     if (Math.abs(nextTop - top) > minJumpPixels)
       updatePosition(mapOffset(scrollTop, { from: elementHeight, to: height }), element)
     else if (Math.abs(expectedScrollTop - scrollTop) > Math.max(0, distanceToEnd / 2))

@@ -1,13 +1,17 @@
-// backoff.ts: how long to wait before all addresses are tried again. Short at first, since a
-// server is often only restarting, and never so long that a person thinks the program hangs.
+// This module computes the exponential backoff between rounds of connection attempts. The delay
+// starts short, because a server is often only restarting, and it is capped so that the program
+// never appears to hang.
 import type { Random } from '../../../platform/random.js'
 
 const baseMs = 100
 const factor = 1.6
 const maxMs = 5000
-const jitter = 0.2 // a crowd that lost one server must not come back in step
+const jitter = 0.2 // Clients that lost the same server must not all reconnect at once.
 
-/** `failures` counts the rounds that failed in a row, from 1. */
+/**
+ * Returns the delay before the next round. `failures` is the number of consecutive failed rounds,
+ * at least 1.
+ */
 export function backoffMs(failures: number, random: Random): number {
   const delayMs = Math.min(maxMs, baseMs * factor ** (failures - 1))
   return delayMs * (1 - jitter + (2 * jitter * random.below(1001)) / 1000)

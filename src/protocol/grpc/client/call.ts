@@ -1,6 +1,6 @@
-// call.ts: one call of a client from first to last: it waits for a connection, runs on it, runs
-// again on another when it is certain that no handler saw it, and ends exactly once. What is sent
-// and what becomes of the messages is its sink's business.
+// `Call` manages the life cycle of one client call. It waits for a connection, runs on it, is
+// retried transparently if it is certain that no server handler received it, and ends exactly once.
+// Its `CallDelegate` supplies the request messages and consumes the response messages.
 import type { Clock, Timer } from '../../../platform/clock.js'
 import type { Headers } from '../h2/field-section.js'
 import { errorCode } from '../h2/frames.js'
@@ -13,47 +13,74 @@ import type { Dialer, WaitingCall } from './dialer.js'
 import { errorFromReset, errorFromTrailers, nonGrpcResponseError } from './response-status.js'
 import type { PendingCall } from './stall-detector.js'
 
-// Taken now: fake timers that a test puts in its place later are to stop the test's code alone.
+// Captured at load time, so that fake timers installed later by a test affect only the test's own
+// code.
 const { setImmediate } = globalThis
 
-/** Timers hold 31 bits of milliseconds, which are 24 days; a longer one is due at once. */
+/**
+ * The longest delay that a timer supports: 31 bits of milliseconds, or 24 days. A timer with a
+ * longer delay fires immediately.
+ */
 const maxTimerMs = 2 ** 31 - 1
 
 /**
- * A server cancels a call at the deadline, too. For the caller it is the same end, whoever comes
- * first. The server's timer may fire earlier than ours by up to this much, but never by more than
- * half of the time that the call was given.
+ * The server also cancels a call at its deadline, and the caller should get the same error
+ * whichever side is first. A cancellation by the server counts as an expired deadline if it comes
+ * at most this early, and after at least half of the call's time has passed.
  */
 const deadlineToleranceMs = 1000
 
-/** A server that sends every call back unread must not keep us busy for ever. */
+/**
+ * The limit on transparent retries, so that a server that refuses every stream cannot cause an
+ * endless loop.
+ */
 const maxTransparentRetries = 5
 
 export interface CallOptions {
   readonly metadata?: Metadata
-  /** From now. Without it the call waits for ever. */
+  /**
+   * The time limit, measured from the start of the call. Without it, the call waits indefinitely.
+   */
   readonly deadlineMs?: number
-  /** Its abort ends the call as Canceled, or with its reason if that is an RpcError. */
+  /**
+   * Aborting this signal ends the call with status Canceled, or with the abort reason if that is an
+   * `RpcError`.
+   */
   readonly signal?: AbortSignal
   /**
-   * True: the call may reach a handler twice without harm. It is then sent before the peer has
-   * shown that it speaks HTTP/2, which saves a round trip on a new connection, and again if the
-   * peer turns out not to.
+   * Whether the call can safely be executed twice. If so, it is sent before the peer has confirmed
+   * HTTP/2 with its SETTINGS, which saves a round trip on a new connection. It is sent again if
+   * that connection fails to become ready.
    */
   readonly idempotent?: boolean
-  /** True: when the peer falls silent before its answer another one is asked. */
+  /**
+   * Whether the call may also be sent to another server if its connection stalls before the
+   * response arrives.
+   */
   readonly isRepeatable?: boolean
-  /** For whoever stands between the caller and the channel: how often this was asked, from 1. */
+  /**
+   * The number of this attempt, starting at 1. It is meant for layers between the caller and the
+   * channel.
+   */
   readonly attempt?: number
-  /** Called with the name of each server that is asked, and again when it answers. */
+  /**
+   * Called with the address of each server that the call is sent to, and again when that server
+   * responds.
+   */
   readonly onPeer?: (name: string) => void
-  /** Less than the channel takes. A larger message is refused before any of it is kept. */
+  /**
+   * A limit on the size of a response message that is lower than the channel's. A larger message is
+   * rejected before any of it is buffered.
+   */
   readonly receiveMaxBytes?: number
-  /** Whoever has read a message of a stream may put it here, for a later one to take its place. */
+  /**
+   * A pool of reusable buffers. The reader of a stream may add a message that it no longer needs,
+   * so that a later message reuses its memory.
+   */
   readonly spare?: Buffer[]
 }
 
-/** What the calls of a channel have in common. */
+/** The dependencies and limits that all calls of a channel share. */
 export interface CallDeps {
   readonly sendMaxBytes: number
   readonly receiveMaxBytes: number
@@ -61,19 +88,29 @@ export interface CallDeps {
   readonly clock: Clock
 }
 
+/**
+ * The part of a call that depends on its kind (unary or streaming): it writes the request messages
+ * and receives the call's events.
+ */
 export interface CallDelegate {
-  /** The place to write the requests to. Comes again when the call is sent anew. */
+  /** Provides the stream to write the request messages to. It is called again for each retry. */
   onStream(stream: Stream): void
-  /** Nobody saw what went to the stream; onStream() comes with another. */
+  /** Reports that the stream was abandoned for a retry. `onStream()` follows with a new stream. */
   onStreamLost(): void
-  /** All that was written has gone, after a write() that said there was no room. */
+  /** Reports that all queued data has been sent, after a `write()` that returned false. */
   onDrain(): void
   onMessage(message: Buffer): void
-  /** The last event; undefined is status OK. `isLocal`: we ended it, not waiting for the peer. */
+  /**
+   * Reports the end of the call, and is always the last event. `error` is undefined for status OK.
+   * `isLocal` is true if the client ended the call without waiting for the server.
+   */
   onEnd(error: RpcError | undefined, isLocal: boolean): void
-  /** Whether onStream() can still write all requests again. */
+  /** Returns whether `onStream()` can still write all request messages again. */
   isReplayable(): boolean
-  /** Of a call that may reach a handler twice: the peer is silent, somebody else may answer. */
+  /**
+   * Reports that the connection has stalled, so that another server can be tried. It is called only
+   * for calls with `isRepeatable`.
+   */
   onStall(): void
 }
 
@@ -83,12 +120,12 @@ export class Call implements WaitingCall, PendingCall, StreamReader, StreamOwner
   readonly #path: string
   readonly #options: CallOptions
   readonly #delegate: CallDelegate
-  readonly #deadline: number | undefined // on the clock
+  readonly #deadline: number | undefined // In `clock.now()` time.
   #timer: Timer | undefined
   #connection: ClientSession | undefined
   #stream: Stream | undefined
-  #reader: MessageReader | undefined // from the first headers on
-  #finalStatus: { error: RpcError | undefined } | undefined // the status, once it is here
+  #reader: MessageReader | undefined // Set when the response headers arrive.
+  #finalStatus: { error: RpcError | undefined } | undefined // Set when the trailers arrive.
   #isDone = false
   #unprocessedCount = 0
 
@@ -118,7 +155,8 @@ export class Call implements WaitingCall, PendingCall, StreamReader, StreamOwner
   }
 
   start(connection: ClientSession): void {
-    // Its timer may be late, as when the whole process was suspended.
+    // The timer that aborts the signal may fire late, for example after the process was suspended,
+    // so check the signal again.
     if (this.#options.signal?.aborted) {
       this.#onAbort()
       return
@@ -145,7 +183,10 @@ export class Call implements WaitingCall, PendingCall, StreamReader, StreamOwner
     if (this.#options.isRepeatable === true) this.#delegate.onStall()
   }
 
-  /** Begins anew on another connection. Nothing has come on this one. */
+  /**
+   * Cancels the current stream, which has received nothing, and restarts the call on another
+   * connection.
+   */
   failOver(): void {
     const stream = this.#stream
     if (stream === undefined) return
@@ -156,14 +197,17 @@ export class Call implements WaitingCall, PendingCall, StreamReader, StreamOwner
     this.#deps.dialer.schedule(this)
   }
 
-  /** Ends the call because an answer is overdue: later ones avoid this peer until it speaks. */
+  /**
+   * Ends the call because a response is overdue. Later calls avoid this server until it sends data
+   * again.
+   */
   abandon(): void {
     const connection = this.#connection
     this.end(new RpcError(Status.unavailable, 'the server does not answer'))
     connection?.markStalled()
   }
 
-  /** Ends the call from this side. */
+  /** Ends the call from the client side. */
   end(error: RpcError): void {
     this.#finish(error, true)
   }
@@ -185,7 +229,8 @@ export class Call implements WaitingCall, PendingCall, StreamReader, StreamOwner
     const remainingMs = this.#deadline - clock.now()
     this.#timer = clock.after(Math.max(0, Math.min(remainingMs, maxTimerMs)), () => {
       if (remainingMs > maxTimerMs) this.#startDeadlineTimer()
-      // A program that was busy until then has its timers called before it reads what has come.
+      // After the event loop was blocked, timers run before pending input is read. Read that input
+      // first, because it may hold the response.
       else setImmediate(() => this.#expire())
     })
   }
@@ -257,7 +302,10 @@ export class Call implements WaitingCall, PendingCall, StreamReader, StreamOwner
 
   onSent(): void {}
 
-  /** Of the stream. An answer that is whole is still read, if its reader has paused. */
+  /**
+   * Called when the stream closes. A complete response is still delivered, even if its reader is
+   * paused.
+   */
   onClose(): void {
     const connection = this.#connection
     const stream = this.#stream
@@ -269,7 +317,8 @@ export class Call implements WaitingCall, PendingCall, StreamReader, StreamOwner
     }
     const hasNoResponse = this.#reader === undefined
     if (!connection.wasReady && hasNoResponse && this.#delegate.isReplayable()) {
-      // Sent on trust before the peer had said a word, and allowed to reach a handler twice.
+      // The call is idempotent and was sent before the peer's SETTINGS arrived, so it is safe to
+      // retry.
       this.#detachStream()
       this.#deps.dialer.schedule(this)
       return
@@ -285,7 +334,10 @@ export class Call implements WaitingCall, PendingCall, StreamReader, StreamOwner
     else this.#finish(error, false)
   }
 
-  /** The call came back, and no handler saw it. */
+  /**
+   * Handles a call that no server handler received: retries it if possible, and otherwise fails it
+   * with `cause`.
+   */
   #retryUnprocessed(cause: RpcError): void {
     this.#unprocessedCount++
     if (this.#unprocessedCount <= maxTransparentRetries && this.#delegate.isReplayable()) {
@@ -311,7 +363,8 @@ export class Call implements WaitingCall, PendingCall, StreamReader, StreamOwner
     this.#deps.dialer.unschedule(this)
     this.#connection?.untrackCall(this)
     const stream = this.#stream
-    // Neither requests not yet sent nor what may still come interest anybody any more.
+    // Cancel a stream that is still open, because neither unsent requests nor further responses are
+    // needed.
     if (stream?.isRemoteDone === false || stream?.isLocalDone === false) {
       stream.reset(errorCode.cancel)
     }

@@ -1,5 +1,6 @@
-// channel.ts: the client end. A channel stands for one service behind several addresses: calls
-// wait until one of them can be reached, and move to another when it goes away.
+// This module is the entry point of the gRPC client. A channel represents one service that has
+// several addresses. Calls wait until one address is reachable, and fail over to another when that
+// connection is lost.
 import type { TlsOptions } from '../address.js'
 import { defaultUserAgent } from '../header-fields.js'
 import { SecureDialer } from '../tls/secure-dial.js'
@@ -15,11 +16,14 @@ export { DialError, type DialFault } from './dial-error.js'
 export type { DialDiagnoser, DialDiagnosis } from './dialer.js'
 
 export interface ChannelOptions extends Omit<DialerOptions, 'isSpread' | 'tls' | 'userAgent'> {
-  /** True: after the first few calls all addresses that answer are used in turn. */
+  /** If true, calls after the first few are balanced round-robin across all reachable addresses. */
   readonly isSpread?: boolean
-  /** Present: every address is met with TLS. */
+  /** If set, every connection uses TLS. */
   readonly tls?: TlsOptions
-  /** Asked before each connection what those are by now: the same object if nothing changed. */
+  /**
+   * Returns the current TLS options. It is called before each new connection, and must return the
+   * same object until the options change.
+   */
   readonly renewedTls?: (() => TlsOptions) | undefined
   readonly sendMaxBytes: number
   readonly receiveMaxBytes: number
@@ -27,25 +31,37 @@ export interface ChannelOptions extends Omit<DialerOptions, 'isSpread' | 'tls' |
 }
 
 export interface Channel {
-  /** One request, one answer. Waits for a connection until its deadline. */
+  /**
+   * Sends one request and resolves with the response. The call waits for a connection until its
+   * deadline.
+   */
   unary(path: string, request: Uint8Array, options?: CallOptions): Promise<Buffer>
-  /** Any of the streaming kinds: write() and end() say when the requests are over. */
+  /**
+   * Starts a streaming call of any kind. Send requests with `write()`, and call `end()` after the
+   * last one.
+   */
   stream(path: string, options?: CallOptions): ClientStream
-  /** Why no address could be reached, for a person to read. */
+  /** A human-readable error that explains why no address could be reached. */
   readonly lastConnectError: Error | undefined
-  /** Later calls go to another address, if one answers; calls under way stay where they are. */
+  /**
+   * Sends later calls to another address, if one is reachable. Calls in progress stay on their
+   * connection.
+   */
   switchAddress(): void
-  /** Ends everything at once: calls under way fail as Canceled. */
+  /** Closes all connections immediately. Calls in progress fail with status Canceled. */
   close(): Promise<void>
 }
 
+/** A `Channel` that also exposes the state of its connection. */
 export interface DialingChannel extends Channel {
   readonly everConnected: boolean
-  /** Name of the address in use now. */
+  /** The formatted address of the current connection, if there is one. */
   readonly peer: string | undefined
 }
 
-/** Starts to dial at once; calls need not wait for it. */
+/**
+ * Creates a channel and starts connecting. Calls can be made before the connection is established.
+ */
 export function openChannel(options: ChannelOptions): DialingChannel {
   const { addresses, sendMaxBytes, receiveMaxBytes } = options
   const { keepaliveTimeMs, keepaliveTimeoutMs } = options
@@ -83,6 +99,7 @@ export function openChannel(options: ChannelOptions): DialingChannel {
   }
 }
 
+/** Returns a TLS dialer that is recreated whenever the TLS options change. */
 function newSecureDialer(
   initialOptions: TlsOptions,
   { renewedTls, lookup }: ChannelOptions,

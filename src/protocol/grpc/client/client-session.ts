@@ -1,11 +1,11 @@
-// client-session.ts: one HTTP/2 connection of a client. Its life:
+// `ClientSession` is one HTTP/2 connection of a gRPC client, including its socket. Its states are:
 //
 //     dialing ──► open ──► ready ──► draining ──► closed
-//                                 (or closed from anywhere)
+//                                 (any state can go to closed)
 //
-// open: TCP, and TLS if there is any, stand. ready: the peer's SETTINGS arrived, so it speaks
-// HTTP/2 for sure. draining: the peer said GOAWAY; calls under way may finish, new ones go
-// elsewhere.
+// In `open`, the TCP connection and any TLS handshake are complete. In `ready`, the peer's SETTINGS
+// frame has arrived, which confirms that it supports HTTP/2. In `draining`, entered for example
+// after a GOAWAY, calls in progress may finish but new calls use another connection.
 import type { LookupFunction } from 'node:net'
 import type { Clock } from '../../../platform/clock.js'
 import { type Address, formatAddress } from '../address.js'
@@ -20,39 +20,47 @@ import { type ClientSocket, dial } from './dial.js'
 import { type PendingCall, StallDetector } from './stall-detector.js'
 
 /**
- * Per call. It is also the bound on what a slow reader makes this process hold, and what a large
- * answer may have on its way: at 1 ms round trip it allows 4 GB/s, at 40 ms still 100 MB/s.
+ * The receive window of each call. It bounds both the memory that a slow reader ties up and the
+ * data in flight for a large response: it allows 4 GB/s at a round-trip time of 1 ms, and 100 MB/s
+ * at 40 ms.
  */
 const streamWindowBytes = 4 * 1024 * 1024
 
-/** For all calls of a connection together. */
+/** The receive window that all calls of a connection share. */
 const connectionWindowBytes = 16 * 1024 * 1024
 
 export interface ClientSessionOptions {
   readonly address: Address
-  /** undefined: plain text. */
+  /** The TLS dialer, or undefined for a plaintext connection. */
   readonly tls: Pick<SecureDialer, 'connect'> | undefined
   readonly userAgent: string
   readonly clock: Clock
-  /** Silence after which a connection with calls under way is probed; 0 is never. */
+  /**
+   * How long a connection with active calls may receive nothing before it is pinged. 0 disables
+   * pings.
+   */
   readonly keepaliveTimeMs: number
-  /** How long the probe may stay unanswered before the connection is given up. */
+  /** How long to wait for data after a ping before closing the connection. */
   readonly keepaliveTimeoutMs: number
-  /** Finds the address of a host. Default: the machine's. */
+  /** Resolves host names. The default is the system resolver. */
   readonly lookup?: LookupFunction | undefined
-  /** Whether calls have anywhere else to go when the peer is silent. */
+  /** Whether the channel has other addresses that calls can use if this connection stalls. */
   readonly hasOtherAddresses: boolean
 }
 
+/** Receives the state changes of a `ClientSession`. */
 export interface SessionObserver {
   onOpen(connection: ClientSession): void
   onReady(connection: ClientSession): void
-  /** It has room for calls, after it had none. */
+  /** Reports that the connection can accept calls again after being at capacity. */
   onCapacity(connection: ClientSession): void
   onDraining(connection: ClientSession): void
-  /** Calls wait, and nothing comes: see silence.ts. */
+  /** Reports that calls are waiting and no data is arriving, as determined by `StallDetector`. */
   onStall(connection: ClientSession): void
-  /** The last thing that is told. `error` is what ended it, if anything but us. */
+  /**
+   * Reports that the connection has closed, and is always the last event. `error` is the cause, if
+   * one is known and the close was not a normal local one.
+   */
   onClosed(connection: ClientSession, error: unknown): void
 }
 
@@ -61,18 +69,18 @@ export class ClientSession {
   readonly name: string
   state: 'dialing' | 'open' | 'ready' | 'draining' | 'closed' = 'dialing'
   wasReady = false
-  /** A call was started on it. */
+  /** Whether a call has ever been started on this connection. */
   wasUsed = false
-  /** What ended it or is about to. */
+  /** The error that closed the connection or is about to close it. */
   closeReason: unknown
   readonly #options: ClientSessionOptions
   readonly #observer: SessionObserver
   readonly #socket: ClientSocket
   readonly #keepAlive: KeepAlive
   readonly #stallDetector: StallDetector | undefined
-  /** Of every request the first ones. */
+  /** The pseudo-header fields that start every request on this connection. */
   readonly #pseudoHeaders: readonly HeaderField[]
-  /** From open on. */
+  /** The HTTP/2 connection, which exists from the `open` state on. */
   #http2: ClientConnection | undefined
 
   constructor(options: ClientSessionOptions, observer: SessionObserver) {
@@ -93,8 +101,8 @@ export class ClientSession {
       timeoutMs: options.keepaliveTimeoutMs,
       bytesRead: () => socket.bytesRead,
       ping: () => this.#http2?.ping(),
-      // A server that does not read has no streams left once their deadlines have passed, and lets
-      // none begin.
+      // A server that has stopped reading has no streams left once their deadlines pass, but its
+      // full send buffer blocks new ones. It must still be pinged.
       isInUse: () =>
         this.#http2 !== undefined && (this.#http2.streamCount > 0 || this.#http2.isFull),
       onDead: () => this.close(new Error('keepalive ping failed to receive ACK within timeout')),
@@ -118,12 +126,15 @@ export class ClientSession {
     socket.on('error', (error) => {
       this.closeReason ??= error
     })
-    // A server that says nothing more answers nothing more.
+    // A server that has half-closed the connection cannot send any more responses.
     socket.once('end', () => socket.destroy())
     socket.once('close', () => this.#onClosed())
   }
 
-  /** There has to be room. Throws a TypeError for metadata that HTTP does not allow. */
+  /**
+   * Opens a stream for a call. `hasCapacity` must be true. Throws a TypeError if the metadata is
+   * not valid in HTTP.
+   */
   request(requestHeaders: RequestHeaders): Stream {
     const fields = [...this.#pseudoHeaders, ...callFields(requestHeaders, this.#options.userAgent)]
     if (this.#http2 === undefined) throw new Error(`no connection to ${this.name} yet`)
@@ -133,27 +144,33 @@ export class ClientSession {
     return stream
   }
 
-  /** Takes no new calls; closes when those under way are over. */
+  /** Stops accepting calls, and closes the connection when the calls in progress have finished. */
   drain(): void {
     this.#http2?.drain()
   }
 
-  /** A call may be started now. */
+  /** Whether a call can be started now. */
   get hasCapacity(): boolean {
     return this.acceptsCalls && this.#http2?.hasCapacity === true
   }
 
-  /** False when no call will be started any more, even before events say so. */
+  /**
+   * Whether the connection can still be used for new calls. It becomes false even before the
+   * draining or close event is emitted.
+   */
   get acceptsCalls(): boolean {
     return !this.#socket.destroyed && this.#http2?.acceptsStreams !== false
   }
 
-  /** Calls waited in vain, and nothing has come since. */
+  /** Whether a stall was detected and no data has arrived since. */
   get isStalled(): boolean {
     return this.#stallDetector?.isStalled === true
   }
 
-  /** The call waits for its first answer, until forget(). */
+  /**
+   * Registers a call that is waiting for its response headers with the stall detector, until
+   * `untrackCall()`.
+   */
   trackCall(call: PendingCall): void {
     this.#stallDetector?.add(call)
   }
@@ -162,7 +179,7 @@ export class ClientSession {
     this.#stallDetector?.delete(call)
   }
 
-  /** An answer is overdue, says who waits for it. */
+  /** Marks the connection as stalled, because a caller has found its response to be overdue. */
   markStalled(): void {
     this.#stallDetector?.markStalled()
   }

@@ -1,5 +1,5 @@
-// client-stream.ts: the streaming kinds, on top of a call: messages out with back-pressure,
-// messages in as an async iterable.
+// This module implements the client side of streaming calls on top of `Call`. Requests are written
+// with backpressure, and responses are read as an async iterable.
 
 import type { Stream } from '../h2/stream.js'
 import { checkSendSize, frameMessage } from '../message-framing.js'
@@ -7,23 +7,30 @@ import { MessageQueue } from '../message-queue.js'
 import { RpcError, Status } from '../status.js'
 import { Call, type CallDelegate, type CallDeps, type CallOptions } from './call.js'
 
-/** Bytes on their way out before write() makes its caller wait. */
+/** The number of queued outgoing bytes above which `write()` makes its caller wait. */
 const highWaterMarkBytes = 256 * 1024
 
 /**
- * What is kept to send the call anew when no handler saw it. A watch or a snapshot request is far
- * smaller; a stream that sent more has had an answer or is not worth the memory.
+ * The limit on request data that is kept for a transparent retry. A watch or snapshot request is
+ * far smaller. A stream that has sent more has either received a response or is not worth the
+ * memory.
  */
 const maxReplayBytes = 64 * 1024
 
-/** Iteration ends at status OK; any other status is thrown as an RpcError. */
+/**
+ * A streaming call. Iteration yields the response messages and ends at status OK. Any other status
+ * is thrown as an `RpcError`.
+ */
 export interface ClientStream extends AsyncIterable<Buffer> {
-  /** Resolves when there is room for the next message. */
+  /** Sends a message, and resolves when the next one can be written. */
   write(message: Uint8Array): Promise<void>
-  /** No more requests; answers may still come. */
+  /** Half-closes the stream: no more requests are sent, but responses may still arrive. */
   end(): void
   cancel(): void
-  /** Ends it because an answer is overdue: later calls avoid this server until it speaks. */
+  /**
+   * Ends the call because a response is overdue. Later calls avoid this server until it sends data
+   * again.
+   */
   abandon(): void
 }
 
@@ -32,13 +39,14 @@ interface BlockedWriter {
   reject(error: RpcError): void
 }
 
+/** The implementation of `ClientStream`. */
 export class StreamingCall implements ClientStream, CallDelegate {
   readonly #call: Call
   readonly #sendMaxBytes: number
   readonly #queue: MessageQueue
-  readonly #blockedWriters: BlockedWriter[] = [] // waiting for room
+  readonly #blockedWriters: BlockedWriter[] = [] // Blocked by backpressure.
   #stream: Stream | undefined
-  #replayBuffer: Buffer[] = [] // since the start, as long as the call may have to be sent anew
+  #replayBuffer: Buffer[] = [] // All requests so far, kept while a retry is possible.
   #replayBytes = 0
   #isReplayable = true
   #hasFailedOver = false
@@ -96,7 +104,7 @@ export class StreamingCall implements ClientStream, CallDelegate {
     this.#call.abandon()
   }
 
-  /** Once: a server may need its time for the first message. */
+  /** Fails over only once, because a healthy server may also be slow to send its first message. */
   onStall(): void {
     if (!this.#isReplayable || this.#hasFailedOver) return
     this.#hasFailedOver = true
@@ -112,12 +120,15 @@ export class StreamingCall implements ClientStream, CallDelegate {
     if (stream.queuedBytes <= highWaterMarkBytes) this.onDrain()
   }
 
-  /** What is written meanwhile is kept, however much, as before the first stream. */
+  /**
+   * Until the next stream is available, all written messages are buffered without limit, as they
+   * are before the first stream.
+   */
   onStreamLost(): void {
     this.#stream = undefined
   }
 
-  /** Of the stream: there is room again. */
+  /** Called when the stream's send queue has emptied. Unblocks the waiting writers. */
   onDrain(): void {
     for (const writer of this.#blockedWriters.splice(0)) writer.resolve()
   }
@@ -142,7 +153,7 @@ export class StreamingCall implements ClientStream, CallDelegate {
   #bufferForReplay(framed: Buffer): void {
     this.#replayBuffer.push(framed)
     this.#replayBytes += framed.length
-    // Before the call has a stream nothing is sent yet, so all of it is needed.
+    // Until the call has a stream, nothing has been sent, so every message must be kept.
     if (this.#stream !== undefined && this.#replayBytes > maxReplayBytes) this.#disableReplay()
   }
 

@@ -1,11 +1,15 @@
-// dial-bun.ts: dial.ts for the single executable. To load and use node:net there takes as long as
-// half of a short command; the sockets of the runtime itself are there at once.
+// This module provides `dial()` in the single executable, using Bun's native sockets. Loading and
+// using `node:net` in Bun takes half as long as a whole short command, whereas native sockets need
+// no loading.
 import type { Address } from '../address.js'
 import type { ClientSocket } from './dial.js'
 
-/** The part of the runtime's sockets that is used here. */
+/** The subset of Bun's socket API that this module uses. */
 interface NativeSocket {
-  /** How many bytes it took; the rest is to come again after `drain`. Negative: it is closed. */
+  /**
+   * Returns the number of bytes accepted, or a negative number if the socket is closed. The rest
+   * must be written again after `drain`.
+   */
   write(data: Uint8Array): number
   setNoDelay(noDelay: boolean): void
   pause(): void
@@ -34,20 +38,21 @@ declare const Bun: {
   ): Promise<unknown>
 }
 
-/** Pieces up to this size are joined before they are handed over, as Node's writev does. */
+/** Queued chunks up to this total size are concatenated into one write, like Node's writev. */
 const maxCoalescedBytes = 64 * 1024
 
 type Listener = (value: never) => void
 
 type ErrorWithCode = Error & { readonly code?: string }
 
-/** What is known of the server after a handshake of TLS. */
+/** The outcome of a TLS handshake. */
 export interface Handshake {
-  /** Why its certificate is not to be trusted. */
+  /** The reason why the server's certificate is not trusted, if any. */
   readonly verifyError: ErrorWithCode | undefined
   readonly native: unknown
 }
 
+/** Adapts a native Bun socket to the Node-style `ClientSocket` interface. */
 export class BunSocket implements ClientSocket {
   handshake: Handshake | undefined
   destroyed = false
@@ -61,7 +66,7 @@ export class BunSocket implements ClientSocket {
   #isPaused = false
   #isEnding = false
 
-  /** `tls` are the runtime's own settings for it. Throws for files that are not there. */
+  /** `tls` holds Bun's own TLS options. Throws if they refer to files that do not exist. */
   constructor(address: Address, tls?: object) {
     const target =
       'path' in address ? { unix: address.path } : { hostname: address.host, port: address.port }
@@ -97,13 +102,13 @@ export class BunSocket implements ClientSocket {
     this.#listeners.set(event, [...(this.#listeners.get(event) ?? []), listener])
   }
 
-  /** The events that are waited for in this way come once. */
+  /** The same as `on()`, because the events that are passed to `once()` occur only once. */
   once(event: string, listener: Listener): void {
     this.on(event, listener)
   }
 
   setNoDelay(): void {
-    // The runtime's sockets never delay.
+    // Bun's sockets never delay writes, so there is nothing to set.
   }
 
   write(chunk: Buffer): void {
@@ -140,7 +145,8 @@ export class BunSocket implements ClientSocket {
     if (this.destroyed) return
     this.destroyed = true
     this.#native?.terminate()
-    // Told later, as Node's sockets do, and also where the runtime has no socket yet.
+    // Emit `close` asynchronously, as Node's sockets do, even if Bun has not created the socket
+    // yet.
     queueMicrotask(() => this.#close())
   }
 
@@ -190,7 +196,7 @@ export class BunSocket implements ClientSocket {
   }
 }
 
-/** What node:tls makes of an error of TLS: a code that says which, and OpenSSL's reason. */
+/** Gives a TLS error the `code` and OpenSSL `reason` that `node:tls` would set. */
 function toNodeTlsError(error: ErrorWithCode): ErrorWithCode {
   const [, reason] = /^error:[0-9a-f]+:SSL routines:[^:]*:(\w+)$/.exec(error.message) ?? []
   if (reason === undefined) return error
@@ -198,4 +204,5 @@ function toNodeTlsError(error: ErrorWithCode): ErrorWithCode {
   return Object.assign(error, { code: `ERR_SSL_${reason}`, reason: reasonText })
 }
 
+/** Opens a plaintext client socket to `address`. */
 export const dial = (address: Address): ClientSocket => new BunSocket(address)

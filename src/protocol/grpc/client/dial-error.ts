@@ -1,11 +1,11 @@
-// dial-error.ts: why an address could not be reached: a name for programs, and words for a person.
-// The most common mistakes (nothing listens there, TLS where there is none, none where there is)
-// look alike in what the libraries throw; the original stays as the cause.
+// `DialError` explains why an address could not be reached, with a category for programs and a
+// reason for users. The most common mistakes (nothing is listening, or only one side uses TLS) look
+// alike in the errors that the libraries throw. The original error is kept as `cause`.
 import { type Address, formatAddress } from '../address.js'
 import { Http2ConnectionError } from '../h2/frames.js'
 import { parseTlsAlert, type TlsAlert } from '../tls/tls-alert.js'
 
-/** What went wrong, as far as this end can tell. */
+/** The category of a connection failure, as far as the client can determine it. */
 export type DialFault =
   | 'refused'
   | 'noSocket'
@@ -14,19 +14,20 @@ export type DialFault =
   | 'noAnswer'
   | 'noRoute'
   | 'forbidden'
-  // It connects, and says nothing, or says what is no HTTP/2, or no TLS.
+  // The connection was established, but the peer sent nothing, or sent something other than HTTP/2
+  // or TLS.
   | 'silent'
   | 'hungUp'
   | 'noHttp2'
   | 'noTls'
   | 'noHttp2OverTls'
-  // The server's certificate.
+  // Problems with the server's certificate.
   | 'unknownAuthority'
   | 'expired'
   | 'notYetValid'
   | 'wrongPurpose'
   | 'wrongName'
-  // The client's.
+  // Problems with the client's certificate.
   | 'certificateMissing'
   | 'certificateRefused'
   | 'tlsFailed'
@@ -37,7 +38,7 @@ export class DialError extends Error {
   readonly address: Address
   readonly usesTls: boolean
   readonly fault: DialFault
-  /** Without the address. */
+  /** The description of the failure, without the address. */
   readonly reason: string
 
   constructor(
@@ -53,6 +54,7 @@ export class DialError extends Error {
   }
 }
 
+/** Classifies a socket, TLS or HTTP/2 error and wraps it in a `DialError`. */
 export function toDialError(address: Address, error: unknown, usesTls: boolean): DialError {
   if (error instanceof DialError) return error
   const [fault, reason] = classifyError(error, usesTls)
@@ -77,10 +79,10 @@ function classifyError(error: unknown, usesTls: boolean): FaultAndReason {
   return ['other', error.message === '' ? code || 'unknown error' : error.message]
 }
 
-/** Node's, which ours have, too: see server-certificate.ts. */
+/** Node's code for a host name mismatch. `verifyHostname()` uses the same code. */
 const hostnameMismatchCode = 'ERR_TLS_CERT_ALTNAME_INVALID'
 
-/** Go's words, by which people search. */
+/** This is Go's wording, which is what users search for. */
 const unknownAuthority: FaultAndReason = [
   'unknownAuthority',
   'certificate signed by unknown authority',
@@ -121,7 +123,7 @@ const faultsByAlert: Readonly<Partial<Record<TlsAlert, FaultAndReason>>> = {
   UNKNOWN_CA: certificateRefused,
 }
 
-/** OpenSSL's own words stand between colons in the message of the error. */
+/** Extracts OpenSSL's reason, which is one of the colon-separated fields of the error message. */
 function sslReason(error: Error): string {
   if ('reason' in error && typeof error.reason === 'string') return error.reason
   return error.message.split(':')[5] ?? error.message

@@ -1,10 +1,10 @@
-// dial.ts: opens the socket of a client's connection where there is no TLS. The single executable
-// has dial-bun.ts in the place of this file (packaging/binary.mjs).
+// This module opens the socket of a plaintext client connection. The build of the single executable
+// replaces it with a version that uses Bun's native sockets.
 import net, { type LookupFunction } from 'node:net'
 import type { Address } from '../address.js'
 import { openWithReadBuffer, type ZeroCopyReads } from './read-buffer.js'
 
-/** What a client's connection needs of a socket: a part of Node's. */
+/** The subset of Node's socket API that a client connection needs. */
 export interface ClientSocket extends Partial<ZeroCopyReads> {
   readonly destroyed: boolean
   readonly bytesRead: number
@@ -24,6 +24,7 @@ export interface ClientSocket extends Partial<ZeroCopyReads> {
   destroy(): unknown
 }
 
+/** Opens a plaintext client socket to `address`. `lookup` replaces the system resolver. */
 export function dial(address: Address, lookup?: LookupFunction): ClientSocket {
   return openWithReadBuffer((onread) => {
     if ('path' in address) return net.connect({ path: address.path, onread })

@@ -1,10 +1,10 @@
-// dialer.ts: finds, among several addresses, one connection that works, and gives it to the calls
-// that wait for one.
+// `Dialer` establishes a working connection to one of several addresses and assigns it to waiting
+// calls.
 //
-// A round tries the addresses in turn, the next one a moment after the last, or at once when the
-// last failed; the first that answers in HTTP/2 wins and the others are dropped. A round in which
-// all failed is repeated after a growing pause, for as long as a call waits. Nothing is dialed
-// for nobody.
+// A round tries the addresses in order. Each attempt starts shortly after the previous one, or
+// immediately if that one has failed. The first connection to receive HTTP/2 SETTINGS is used and
+// the others are closed. If all attempts fail, the round is repeated with exponential backoff, but
+// only while a call is waiting.
 import type { Timer } from '../../../platform/clock.js'
 import type { Random } from '../../../platform/random.js'
 import type { Address } from '../address.js'
@@ -14,41 +14,52 @@ import { ClientSession, type ClientSessionOptions, type SessionObserver } from '
 import { DialError, type DialFault, toDialError } from './dial-error.js'
 import { Pool } from './pool.js'
 
-/** A healthy server on the other side of the world still answers first. */
+/**
+ * The delay between the attempts of a round. It is long enough for a healthy server on the other
+ * side of the world to respond first.
+ */
 const staggerMs = 250
 
-/** How long one address may take to show that it speaks HTTP/2 before it counts as failed. */
+/** How long an attempt may take to receive the server's SETTINGS before it counts as failed. */
 const dialTimeoutMs = 20_000
 
-/** Calls that wait hold their request in memory. */
+/** The limit on waiting calls, each of which holds its request in memory. */
 const maxWaitingCalls = 100_000
 
-/** Why an address failed, and whether it will go on to, however long one waits. */
+/**
+ * The reason why an address failed, and whether the failure is permanent, so that retrying cannot
+ * help.
+ */
 export interface DialDiagnosis {
   readonly error: Error
   readonly isPermanent: boolean
 }
 
-/** Looks closer at failures, and answers for each of them. */
+/** Investigates connection failures, and returns one diagnosis for each, in the same order. */
 export type DialDiagnoser = (failures: readonly DialError[]) => Promise<readonly DialDiagnosis[]>
 
-/** A call in search of a connection. */
+/** A call that is waiting for a connection. */
 export interface WaitingCall {
-  /** May be sent before the peer has shown that it speaks HTTP/2. */
+  /**
+   * Whether the call may be sent before the peer's SETTINGS have confirmed that it supports HTTP/2.
+   */
   readonly isEager: boolean
   start(connection: ClientSession): void
   end(error: RpcError): void
 }
 
 export interface DialerOptions extends Omit<ClientSessionOptions, 'address' | 'hasOtherAddresses'> {
-  /** At least one. The first that answers is used; the others stand by. */
+  /**
+   * The addresses to try, at least one. The first to respond is used, and the others are fallbacks.
+   */
   readonly addresses: readonly Address[]
-  /** Many calls go to all addresses in turn. */
+  /** If true, calls after the first few are balanced round-robin across all addresses. */
   readonly isSpread: boolean
   readonly random: Random
   /**
-   * Asked after each round in which all addresses failed, until one answers. Calls that wait end
-   * when it sees no hope for any of them. Absent: they wait until their deadline.
+   * Called after each round in which all addresses failed, until the first successful connection.
+   * Waiting calls fail if it reports every failure as permanent. Without it, they wait until their
+   * deadline.
    */
   readonly diagnose?: DialDiagnoser | undefined
 }
@@ -58,18 +69,19 @@ export class Dialer {
   isClosed = false
   readonly #options: DialerOptions
   readonly #waitingCalls = new Set<WaitingCall>()
-  readonly #connections = new Set<ClientSession>() // all that are not closed
-  readonly #attempts = new Map<ClientSession, Timer>() // those of the round, with their time limits
-  readonly #errors = new Map<Address, DialError>() // the last failure of each address
+  readonly #connections = new Set<ClientSession>() // All that are not closed.
+  // The current round's attempts and their timeouts.
+  readonly #attempts = new Map<ClientSession, Timer>() 
+  readonly #errors = new Map<Address, DialError>() // The last failure of each address.
   readonly #diagnoses = new Map<Address, { fault: DialFault; diagnosis: DialDiagnosis }>()
   #isDiagnosing = false
   readonly #pool: Pool | undefined
-  #untriedAddresses: Address[] = [] // of the round
+  #untriedAddresses: Address[] = [] // In the current round.
   #isRoundActive = false
   current: ClientSession | undefined
-  #firstAddressIndex = 0 // index of the address that a round begins with
+  #firstAddressIndex = 0 // The index of the address that a round starts with.
   #failedRounds = 0
-  #nextRoundAt = Number.NEGATIVE_INFINITY // when the next round may begin, on the clock
+  #nextRoundAt = Number.NEGATIVE_INFINITY // In `clock.now()` time.
   #staggerTimer: Timer | undefined
   #backoffTimer: Timer | undefined
   readonly #closeCallbacks: (() => void)[] = []
@@ -83,14 +95,15 @@ export class Dialer {
     this.#startRound()
   }
 
-  /** Why nothing can be reached, one reason an address; undefined when nothing failed yet. */
+  /** An error with the last failure of each address, or undefined if none has failed yet. */
   get lastError(): Error | undefined {
     return this.#combineErrors(this.#errors)
   }
 
   /**
-   * The same for a call that gives up. Where somebody judges failures, an address that has not
-   * answered yet is one, too.
+   * The error to report as the cause when a call times out without a connection. It is like
+   * `lastError`, but if `diagnose` is set, an attempt that is still pending also counts as a
+   * failure.
    */
   get timeoutCause(): Error | undefined {
     if (this.#options.diagnose === undefined) return this.lastError
@@ -110,13 +123,13 @@ export class Dialer {
     return new AggregateError(errors, errors.map((error) => error.message).join('; '))
   }
 
-  /** Starts the call on a connection, now or when there is one. */
+  /** Starts the call on a connection, either now or as soon as one is available. */
   schedule(call: WaitingCall): void {
     if (this.isClosed) {
       call.end(closingError({ unprocessed: true }))
       return
     }
-    // A connection may be gone before its close event says so.
+    // A connection can become unusable before its close event is emitted.
     if (this.current?.acceptsCalls === false) this.#onConnectionLost(this.current)
     const connection = this.#pool?.next() ?? this.current
     if (this.#waitingCalls.size === 0 && connection?.hasCapacity === true) {
@@ -129,12 +142,12 @@ export class Dialer {
       return
     }
     this.#waitingCalls.add(call)
-    if (this.current !== undefined) return // onRoom() tells of its turn
+    if (this.current !== undefined) return // `onCapacity` will start it.
     if (!this.#isRoundActive) this.#scheduleRound()
     else if (call.isEager) this.#startEagerCalls()
   }
 
-  /** The call gave up waiting. */
+  /** Removes a call that no longer waits for a connection. */
   unschedule(call: WaitingCall): void {
     this.#waitingCalls.delete(call)
     if (this.#waitingCalls.size === 0) this.#cancelBackoff()
@@ -144,7 +157,7 @@ export class Dialer {
     if (this.current !== undefined && !this.#pool?.isBalancing) this.#switchFrom(this.current)
   }
 
-  /** Later calls go to the next address; those under way stay where they are. */
+  /** Directs later calls to the next address. Calls in progress stay on `connection`. */
   #switchFrom(connection: ClientSession): void {
     const { addresses } = this.#options
     if (connection !== this.current || addresses.length === 1) return
@@ -157,7 +170,7 @@ export class Dialer {
     return { ...this.#options, address, hasOtherAddresses: this.#options.addresses.length > 1 }
   }
 
-  /** Resolves when every connection is gone. */
+  /** Fails all waiting calls, and resolves when every connection has closed. */
   close(): Promise<void> {
     this.isClosed = true
     this.#endRound()
@@ -214,7 +227,10 @@ export class Dialer {
     },
   }
 
-  /** One of the pool is found by the calls that need it, and missed by nobody. */
+  /**
+   * Opens a connection for the `Pool`. Its events are ignored, because the pool checks its state
+   * for each call.
+   */
   #openPooled(address: Address): ClientSession {
     const ignore = (): void => {}
     const connection = new ClientSession(this.#connectionOptions(address), {
@@ -237,7 +253,10 @@ export class Dialer {
     for (const resolve of this.#closeCallbacks.splice(0)) resolve()
   }
 
-  /** Calls that may be sent twice do not wait for the peer's first words. */
+  /**
+   * Starts the idempotent calls on a connection that is open but has not yet received the peer's
+   * SETTINGS.
+   */
   #startEagerCalls(): void {
     for (const connection of this.#attempts.keys()) {
       if (connection.state !== 'open' || !connection.acceptsCalls) continue
@@ -246,7 +265,7 @@ export class Dialer {
     }
   }
 
-  /** Calls that wait, in their order and as long as there is room. */
+  /** Starts waiting calls in order, for as long as the connection has capacity. */
   #startWaitingCalls(connection: ClientSession): void {
     const isCurrent = connection === this.current
     for (const call of this.#waitingCalls) {
@@ -292,7 +311,11 @@ export class Dialer {
     return new DialError(address, { fault, reason: 'does not answer', usesTls })
   }
 
-  /** A server that has answered once may do so again, whatever it says meanwhile. */
+  /**
+   * Diagnoses new failures, and fails the waiting calls if all are permanent. This applies only
+   * before the first successful connection, because a server that was reachable once may recover
+   * from any error.
+   */
   async #diagnoseFailures(): Promise<void> {
     const { addresses, diagnose } = this.#options
     if (diagnose === undefined || this.#isDiagnosing) return
@@ -317,7 +340,7 @@ export class Dialer {
     }
   }
 
-  /** What was found out about such a failure of that address before. */
+  /** Returns the cached diagnosis for this address, if it was made for the same kind of failure. */
   #cachedDiagnosis({ address, fault }: DialError): DialDiagnosis | undefined {
     const cached = this.#diagnoses.get(address)
     return cached?.fault === fault ? cached.diagnosis : undefined
@@ -335,7 +358,8 @@ export class Dialer {
       this.#backoffTimer = undefined
       this.#startRound()
     })
-    // Nothing else may keep the process alive now, yet a call waits for this.
+    // A call is waiting for this timer, so it must keep the process alive even if nothing else
+    // does.
     this.#backoffTimer.hold?.()
   }
 
@@ -343,11 +367,11 @@ export class Dialer {
     if (this.current !== connection) return
     this.current = undefined
     if (connection.wasUsed) this.#failedRounds = 0
-    else this.#backOff() // a server that takes no call is no better than none
+    else this.#backOff() // A connection that never carried a call counts as a failure.
     if (this.#waitingCalls.size > 0) this.#scheduleRound()
   }
 
-  /** The round came to nothing. */
+  /** Records a failed round and computes when the next one may start. */
   #backOff(): void {
     const { clock, random } = this.#options
     this.#failedRounds++

@@ -1,16 +1,15 @@
-// pool.ts: spreads the calls of a busy channel over all its addresses. The first calls go where the
-// dialer found an answer first, so that a program with few calls dials no more than it needs. From
-// then on each call goes to the next address in turn; one that cannot be reached is passed over,
-// and tried again after a while. One that is silent while calls wait for it gets no more of them
-// until it says something, unless all are.
+// `Pool` balances the calls of a busy channel round-robin across all its addresses. The first few
+// calls use the dialer's connection, so that a program that makes few calls opens no extra
+// connections. An unreachable address is skipped and retried later. A stalled connection gets no
+// calls until it receives data again, unless all connections are stalled.
 import type { Clock } from '../../../platform/clock.js'
 import type { Address } from '../address.js'
 import type { ClientSession } from './client-session.js'
 
-/** Calls that are not worth a connection to each address. */
+/** The number of initial calls that use only the dialer's connection. */
 const callsBeforeBalancing = 10
 
-/** Between attempts to reach one address. */
+/** The minimum interval between attempts to connect to one address. */
 const redialIntervalMs = 5000
 
 interface PoolDeps {
@@ -22,7 +21,7 @@ interface PoolDeps {
 interface PoolEntry {
   readonly address: Address
   connection: ClientSession | undefined
-  /** When the address may be dialled again, on the clock. */
+  /** The earliest `clock.now()` time at which the address may be dialed again. */
   nextDialAt: number
 }
 
@@ -39,13 +38,16 @@ export class Pool {
     })
   }
 
-  /** The dialer found this one. */
+  /** Adds a connection that the dialer has established. */
   add(connection: ClientSession): void {
     const entry = this.#entries.find(({ address }) => address === connection.address)
     if (entry !== undefined && !isAlive(entry)) entry.connection = connection
   }
 
-  /** Where the next call goes; undefined: where the dialer says. */
+  /**
+   * Returns the connection for the next call, or undefined if the dialer's current connection
+   * should be used.
+   */
   next(): ClientSession | undefined {
     this.#callCount++
     if (this.#callCount <= callsBeforeBalancing) return undefined
@@ -63,7 +65,10 @@ export class Pool {
     return stalledConnection
   }
 
-  /** Whether a call that is sent again goes elsewhere by itself. */
+  /**
+   * Whether several connections are ready, so that a retried call goes to another server without an
+   * explicit switch.
+   */
   get isBalancing(): boolean {
     return this.#entries.filter(({ connection }) => connection?.state === 'ready').length > 1
   }

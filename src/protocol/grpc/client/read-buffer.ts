@@ -1,15 +1,23 @@
-// read-buffer.ts: a socket that reads into one buffer again and again. By itself Node takes a new
-// one of 64 KiB for each read, and those of a large answer pile up as garbage.
+// This module creates sockets that reuse a single read buffer. By default Node allocates 64 KiB for
+// each read, which produces a lot of garbage during a large response.
 import type { OnReadOpts, Socket } from 'node:net'
 
-/** As much as Node asks for at once. */
+/** The size of Node's own reads. */
 const readBufferBytes = 64 * 1024
 
+/** A socket that can emit views of its read buffer instead of copies. */
 export interface ZeroCopyReads {
-  /** From now on a piece of data is valid only until its listeners return; before, it lasts. */
+  /**
+   * Stops copying received data. After this call, a chunk is valid only until its `data` listeners
+   * return.
+   */
   enableZeroCopy(): void
 }
 
+/**
+ * Calls `open` with the `onread` option for a reusable buffer. The socket emits copies of the data
+ * until `enableZeroCopy()` is called.
+ */
 export function openWithReadBuffer<S extends Socket>(
   open: (onread: OnReadOpts) => S,
 ): S & ZeroCopyReads {

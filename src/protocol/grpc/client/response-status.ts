@@ -1,17 +1,22 @@
-// answer.ts: reads from HTTP/2 how a call ended: from the first headers, which must be those of a
-// gRPC answer; from the trailers, which carry the status; or from the reset that came instead.
+// This module derives the outcome of a gRPC call from its HTTP/2 response: from the headers, which
+// must be those of a gRPC response, from the trailers, which carry the status, or from an
+// RST_STREAM frame.
 
 import type { Headers } from '../h2/field-section.js'
 import { errorCode } from '../h2/frames.js'
 import { isGrpcContentType, percentDecode } from '../header-fields.js'
 import { isStatusCode, RpcError, Status, type StatusCode, statusFromHttp } from '../status.js'
 
-/** An answer that is not gRPC at all (a proxy's error page, a web server), or undefined. */
+/**
+ * Returns an error if the headers do not belong to a gRPC response (for example, a proxy's error
+ * page), and otherwise undefined.
+ */
 export function nonGrpcResponseError(headers: Headers): RpcError | undefined {
   const httpStatus = Number(headers[':status'])
   const contentType = headers['content-type'] ?? ''
   if (httpStatus === 200 && isGrpcContentType(contentType)) return undefined
-  // Some servers send a status of their own beside an HTTP error; it says more than the number.
+  // Some servers send a gRPC status together with an HTTP error. It is more specific than the HTTP
+  // status, so it takes precedence.
   if (headers['grpc-status'] !== undefined && isGrpcContentType(contentType)) return undefined
   if (httpStatus !== 200) {
     const details = `unexpected HTTP status code received from server: ${httpStatus}`
@@ -23,7 +28,10 @@ export function nonGrpcResponseError(headers: Headers): RpcError | undefined {
   )
 }
 
-/** The error that trailers (or trailers-only headers) stand for; undefined for status OK. */
+/**
+ * Returns the error that the trailers (or the headers of a Trailers-Only response) report, or
+ * undefined for status OK.
+ */
 export function errorFromTrailers(headers: Headers): RpcError | undefined {
   const statusText = headers['grpc-status']
   if (statusText === '0') return undefined
@@ -33,13 +41,14 @@ export function errorFromTrailers(headers: Headers): RpcError | undefined {
     return new RpcError(Status.internal, 'the server ended the call without a status')
   }
   const code = /^\d+$/.test(statusText) ? Number(statusText) : Status.unknown
-  if (code === Status.ok) return undefined // 00, say
+  if (code === Status.ok) return undefined // For example, "00".
   return new RpcError(isStatusCode(code) ? code : Status.unknown, details)
 }
 
 /**
- * The error for a stream that the peer reset with `code` instead of ending it. `isSilent`: without
- * a word of an answer. A call that was answered was processed, whatever the code says.
+ * Returns the error for a stream that the peer reset with `code`. `hasNoResponse` is true if no
+ * response headers had arrived. A call that has received them was processed, even if the code is
+ * REFUSED_STREAM.
  */
 export function errorFromReset(
   code: number,
@@ -66,7 +75,7 @@ const errorCodeNames: Readonly<Record<number, string>> = {
   [errorCode.inadequateSecurity]: 'INADEQUATE_SECURITY',
 }
 
-/** Those that are not Internal. */
+/** The gRPC status for each HTTP/2 error code. Codes that are not listed map to Internal. */
 const statusByErrorCode: Readonly<Record<number, StatusCode>> = {
   [errorCode.refusedStream]: Status.unavailable,
   [errorCode.cancel]: Status.canceled,

@@ -1,18 +1,23 @@
-// silence.ts: notices that a peer has gone silent: calls wait for it and not one byte comes, as
-// from a host that hangs. Where there are other addresses this is known long before a ping goes
-// unanswered. One timer for all calls of a connection, and none while nobody waits:
+// `StallDetector` detects a stalled connection: calls are waiting, but not a single byte arrives,
+// as when the host hangs. A channel with other addresses can then fail over long before a keepalive
+// ping would time out. One timer serves all calls of a connection, and it runs only while a call is
+// waiting:
 //
-//     call sent       look: the call waits        look: the same call waits, no byte since: silent
-//     |---------------|---------------------------|
+//     call sent       check: the call is waiting      check: same call, no new bytes: stalled
+//     |---------------|-------------------------------|
 import type { Clock, Timer } from '../../../platform/clock.js'
 
-// Taken now: fake timers that a test puts in its place later are to stop the test's code alone.
+// Captured at load time, so that fake timers installed later by a test affect only the test's own
+// code.
 const { setImmediate } = globalThis
 
-/** Between looks. Any answer of any call counts, so that only a member in trouble is silent. */
+/**
+ * The interval between checks. Data for any call counts as progress, so only an unhealthy server
+ * appears stalled.
+ */
 const checkIntervalMs = 300
 
-/** A call without an answer so far. */
+/** A call that has not yet received its response headers. */
 export interface PendingCall {
   onStall(): void
 }
@@ -25,10 +30,10 @@ interface StallDetectorOptions {
 
 export class StallDetector {
   readonly #options: StallDetectorOptions
-  /** In the order in which they began to wait. */
+  /** The waiting calls, oldest first. */
   readonly #waitingCalls = new Set<PendingCall>()
   #timer: Timer | undefined
-  /** At the last look. */
+  /** The oldest waiting call at the last check. */
   #lastOldestCall: PendingCall | undefined
   #lastBytesRead = 0
   #bytesReadAtStall: number | undefined
@@ -37,7 +42,7 @@ export class StallDetector {
     this.#options = options
   }
 
-  /** Until the next byte comes. */
+  /** Whether a stall was detected and no byte has arrived since. */
   get isStalled(): boolean {
     return (
       this.#bytesReadAtStall !== undefined && this.#bytesReadAtStall === this.#options.bytesRead()
@@ -53,7 +58,7 @@ export class StallDetector {
     this.#waitingCalls.delete(call)
   }
 
-  /** Somebody knows: an answer is overdue. */
+  /** Marks the connection as stalled, and notifies its owner and all waiting calls. */
   markStalled(): void {
     this.#bytesReadAtStall = this.#options.bytesRead()
     this.#options.onStall()
@@ -65,7 +70,8 @@ export class StallDetector {
     this.#waitingCalls.clear()
   }
 
-  // A program that was busy for so long has timers called before it reads what has come.
+  // After the event loop was blocked, timers run before pending input is read. Read that input
+  // before checking.
   readonly #onTimer = (): void => void setImmediate(this.#check)
 
   readonly #check = (): void => {

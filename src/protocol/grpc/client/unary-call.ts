@@ -1,10 +1,12 @@
-// unary-call.ts: one request, one answer, on top of a call.
+// This module implements the client side of unary calls (one request, one response) on top of
+// `Call`.
 
 import type { Stream } from '../h2/stream.js'
 import { checkSendSize, frameMessage } from '../message-framing.js'
 import { RpcError, Status } from '../status.js'
 import { Call, type CallDelegate, type CallDeps, type CallOptions } from './call.js'
 
+/** Sends one request, and resolves with the response message or rejects with an `RpcError`. */
 export function unaryCall(
   deps: CallDeps,
   path: string,
@@ -34,16 +36,17 @@ interface UnaryCallState {
   readonly request: Buffer
   resolve(response: Buffer): void
   reject(error: RpcError): void
-  /** All copies; undefined as long as there is one. */
+  /** All attempts of a hedged call, or undefined while there is only one. */
   attempts: UnaryAttempt[] | undefined
 }
 
-/** One for each member of most clusters. */
+/** The limit on concurrent attempts, which is one for each member of a typical cluster. */
 const maxAttempts = 3
 
 /**
- * One copy of a call. When its peer is silent there is another one beside it, and the first end
- * counts, an error as well: whoever made the call may try again, without the silent one.
+ * One attempt of a unary call. If its connection stalls, the call is hedged: another attempt is
+ * started alongside it. The first attempt to finish decides the result, even if it fails, because
+ * the caller can then retry without the stalled server.
  */
 class UnaryAttempt implements CallDelegate {
   readonly #state: UnaryCallState
@@ -61,7 +64,7 @@ class UnaryAttempt implements CallDelegate {
     this.#call.dispatch()
   }
 
-  /** Not instead of the first one: it may be that the answer just takes its time. */
+  /** Starts another attempt. This one keeps running, because its response may just be slow. */
   onStall(): void {
     this.#state.attempts ??= [this]
     const { attempts } = this.#state

@@ -1,9 +1,10 @@
-// client-connection.ts: the client's end of an HTTP/2 connection: streams are opened as the server
-// has room for them, until it says GOAWAY or we want no more.
+// `ClientConnection` is the client endpoint of an HTTP/2 connection. It opens streams up to the
+// server's concurrency limit, until the server sends GOAWAY or the connection is drained.
 //
-// An answer is headers with :status, perhaps after some that only inform (1xx), then data, then
-// trailers; or headers alone, which are trailers, too. A stream that is neither in the table nor
-// still to come is closed: what the server sends for it was on its way, and is passed over.
+// A response consists of optional informational (1xx) headers, headers with :status, data and
+// trailers. It may also be a single header block that serves as both headers and trailers. A stream
+// that was opened and is no longer in the table is closed. Frames for it were already in flight,
+// and are ignored.
 
 import { validateResponseHeaders } from './field-section.js'
 import { FrameDispatcher, type Http2Endpoint, type Transport } from './frame-dispatcher.js'
@@ -21,27 +22,33 @@ import { type PeerSettings, unlimited } from './settings.js'
 import type { HeaderFields, Stream } from './stream.js'
 import { type StreamPolicy, StreamTable } from './stream-table.js'
 
-/** As HTTP/2 counts: 32 bytes a field beside the text. node:http2 has the same limit. */
+/**
+ * The limit on a response's header list, counting 32 bytes of overhead per field as HTTP/2 does.
+ * `node:http2` has the same limit.
+ */
 const maxHeaderListBytes = 64 * 1024
 
 /**
- * What may wait for a server that goes on to ask (pings, settings) and reads none of it. Requests
- * by themselves stop at a quarter of a megabyte.
+ * The limit on unsent output for a server that keeps sending PING or SETTINGS frames without
+ * reading the acknowledgments. Requests alone stop at 256 KiB.
  */
 const maxPendingBytes = 4 * 1024 * 1024
 
 export interface ClientConnectionOptions {
   readonly streamWindowBytes: number
   readonly connectionWindowBytes: number
-  /** Our last: by default that of 31 bits. Ids are never used twice: a connection wears out. */
+  /**
+   * The highest stream ID to use, by default 2^31 - 1. IDs are never reused, so the connection
+   * drains when they run out.
+   */
   readonly maxStreamId?: number
-  /** The server's first SETTINGS: it speaks HTTP/2 for sure. */
+  /** Called for the server's first SETTINGS frame, which confirms that it supports HTTP/2. */
   onReady(): void
-  /** Another stream may be opened, after none could. */
+  /** Called when a stream can be opened again after `hasCapacity` was false. */
   onCapacity(): void
-  /** No stream is opened any more; those that are open go on. */
+  /** Called when no more streams can be opened. Open streams continue. */
   onDraining(): void
-  /** The server ends all calls with this. */
+  /** Called for a GOAWAY frame with an error code, which ends all calls. */
   onGoaway(code: number, debugData: Buffer): void
   onConnectionError(error: Http2ConnectionError): void
 }
@@ -53,7 +60,7 @@ export class ClientConnection implements Http2Endpoint, StreamPolicy {
   readonly #scheduler: SendScheduler
   readonly #dispatcher: FrameDispatcher
   readonly #streams: StreamTable
-  /** What the server takes. Until it has said so nothing is held back. */
+  /** The server's SETTINGS_MAX_CONCURRENT_STREAMS. There is no limit until its SETTINGS arrive. */
   #maxConcurrentStreams = unlimited
   #nextStreamId = 1
   #phase: 'open' | 'draining' | 'over' = 'open'
@@ -81,12 +88,18 @@ export class ClientConnection implements Http2Endpoint, StreamPolicy {
     return this.#streams.size
   }
 
-  /** False once the server or we want no more streams, for good. */
+  /**
+   * Whether the connection is usable for new streams. It becomes false permanently once either side
+   * starts to shut down.
+   */
   get acceptsStreams(): boolean {
     return this.#phase === 'open'
   }
 
-  /** Another stream may be opened now; if not, onRoom() will tell. */
+  /**
+   * Whether a stream can be opened now. If this returns false, `onCapacity()` is called when that
+   * changes.
+   */
   get hasCapacity(): boolean {
     const isFull = this.streamCount >= this.#maxConcurrentStreams || this.#scheduler.isFull
     const hasCapacity = this.acceptsStreams && !isFull
@@ -94,7 +107,10 @@ export class ClientConnection implements Http2Endpoint, StreamPolicy {
     return hasCapacity
   }
 
-  /** Opens a stream; there has to be room. @throws TypeError for malformed headers */
+  /**
+   * Opens a stream and sends its headers. `hasCapacity` must be true. Throws a TypeError if the
+   * headers are malformed.
+   */
   open(headers: HeaderFields): Stream {
     const stream = this.#streams.open(this.#nextStreamId)
     try {
@@ -108,17 +124,17 @@ export class ClientConnection implements Http2Endpoint, StreamPolicy {
     return stream
   }
 
-  /** The server has a quarter of a megabyte to read before we say more. */
+  /** Whether more than 256 KiB of output is waiting for the server to read it. */
   get isFull(): boolean {
     return this.#scheduler.isFull
   }
 
-  /** What the server sent. */
+  /** Processes bytes received from the server. */
   receive(chunk: Buffer): void {
     if (!this.isClosed) this.#dispatcher.receive(chunk)
   }
 
-  /** All that was handed to the transport has left. */
+  /** Called when the transport has sent everything that was written to it. */
   onTransportDrain(): void {
     this.#scheduler.resume()
     this.#notifyCapacity()
@@ -133,7 +149,7 @@ export class ClientConnection implements Http2Endpoint, StreamPolicy {
     this.#dispatcher.ping()
   }
 
-  /** Opens no more streams; hangs up when those that are open are over. */
+  /** Stops opening streams, and closes the connection when the open streams have finished. */
   drain(): void {
     if (this.#phase !== 'open') return
     this.#phase = 'draining'
@@ -168,7 +184,7 @@ export class ClientConnection implements Http2Endpoint, StreamPolicy {
     if (!isInformational) this.#onResponseHeaders(stream, block)
   }
 
-  /** A server has none to tell a client. */
+  /** Priorities are irrelevant to a client, so only the frame size is checked. */
   onPriority(_id: number, _bytes: Buffer, start: number, end: number): void {
     if (end - start !== 5) throw frameSizeError('PRIORITY', end - start)
   }
@@ -190,10 +206,13 @@ export class ClientConnection implements Http2Endpoint, StreamPolicy {
 
   onPingAck(): void {}
 
-  /** Streams behind the last that it names were never looked at. With an error it ends them all. */
+  /**
+   * Streams above `lastStreamId` were not processed, so they are closed as refused. An error code
+   * also closes all other streams.
+   */
   onGoaway(lastStreamId: number, code: number, debugData: Buffer): void {
     if (code !== errorCode.none) this.#options.onGoaway(code, debugData)
-    // First, so that calls which come back do not come here again.
+    // Start draining first, so that the refused calls are not retried on this connection.
     const wasOpen = this.#phase === 'open'
     this.#phase = 'draining'
     if (wasOpen) this.#options.onDraining()
@@ -251,7 +270,10 @@ export class ClientConnection implements Http2Endpoint, StreamPolicy {
     this.#options.onCapacity()
   }
 
-  /** Without waiting for the server, which may never hang up or read what is left. */
+  /**
+   * Closes the connection without waiting for the server, which might never close its side or read
+   * the remaining data.
+   */
   #close(): void {
     this.#phase = 'over'
     this.#scheduler.flush()

@@ -1,42 +1,56 @@
-// field-section.ts: the headers or the trailers of a request or an answer, put together field by
-// field, and whether RFC 9113 §8 lets it have them.
+// This module assembles a field section (the headers or trailers of a request or response) from
+// decoded fields, and validates it according to RFC 9113 §8.
 import { type Field, pseudoBit } from './field.js'
 
-/** Names are in lower case. The object has no prototype: any name may be asked for. */
+/**
+ * Header values by lowercase name. The object inherits no properties, so any name can be looked up
+ * safely.
+ */
 export type Headers = Readonly<Record<string, string>>
 
-/** Requests with the same header block may share one. */
+/**
+ * The decoded headers or trailers of one header block. Requests with identical blocks may share one
+ * instance.
+ */
 export interface FieldSection {
   readonly headers: Headers
-  /** The sum of the bits of the pseudo headers that are there. */
+  /** The bitwise OR of the `pseudoBit` values of the pseudo-header fields that are present. */
   readonly pseudoMask: number
-  /** Why neither headers nor trailers may be so; the first reason found. */
+  /** The first reason found why the section is invalid as both headers and trailers, if any. */
   readonly violation: string | undefined
-  /** Longer than the limit; then the headers are those before it. */
+  /**
+   * Whether the section exceeds the size limit. If so, `headers` has only the fields before the
+   * limit.
+   */
   readonly isTooLarge: boolean
 }
 
-/** Object.create(null) would make a dictionary, which is slower than an object with a shape. */
+/**
+ * The prototype of header objects. Using `Object.create(null)` directly would put them in V8's
+ * slower dictionary mode.
+ */
 const emptyPrototype: object = Object.create(null)
 
+/** Builds a `FieldSection` one field at a time. */
 export class FieldSectionBuilder implements FieldSection {
   readonly headers: Record<string, string> = Object.create(emptyPrototype)
   pseudoMask = 0
   violation: string | undefined = undefined
   isTooLarge = false
-  /** Whether a value was put together from several fields. */
+  /** Whether any value was combined from several fields with the same name. */
   hasJoinedValues = false
   #hasRegularField = false
   #remainingBytes: number
 
-  /** `bytesMax` counts fields as tables do. */
+  /** `maxBytes` limits the total size of the fields, counted as in HPACK tables. */
   constructor(maxBytes: number) {
     this.#remainingBytes = maxBytes
   }
 
   add(field: Field): void {
     this.#remainingBytes -= field.size
-    // A block of a kilobyte can name a long field a thousand times: nothing is kept of that.
+    // A one-kilobyte block can reference a long table entry a thousand times, so fields beyond the
+    // limit are discarded.
     if (this.#remainingBytes < 0) this.isTooLarge = true
     if (this.isTooLarge) return
     this.violation ??= field.violation ?? this.#validateOrder(field)
@@ -61,7 +75,10 @@ export class FieldSectionBuilder implements FieldSection {
   }
 }
 
-/** Of these the first counts, as in node:http2; of others, all. */
+/**
+ * For these names only the first field counts, as in `node:http2`. The values of other repeated
+ * fields are joined.
+ */
 const singleValueNames: ReadonlySet<string> = new Set([
   'access-control-allow-credentials',
   'access-control-max-age',
@@ -101,7 +118,9 @@ const singleValueNames: ReadonlySet<string> = new Set([
 
 const { method, scheme, path, authority, status } = pseudoBit
 
-/** Why a request with these headers is malformed; undefined if it is not. */
+/**
+ * Returns the reason why a request with these headers is malformed, or undefined if it is valid.
+ */
 export function validateRequestHeaders({
   headers,
   pseudoMask,
@@ -118,7 +137,9 @@ export function validateRequestHeaders({
   return headers[':path'] === '' ? 'an empty :path' : undefined
 }
 
-/** Why an answer with these headers is malformed. */
+/**
+ * Returns the reason why a response with these headers is malformed, or undefined if it is valid.
+ */
 export function validateResponseHeaders({
   headers,
   pseudoMask,
@@ -129,7 +150,7 @@ export function validateResponseHeaders({
   return /^\d{3}$/.test(headers[':status'] ?? '') ? undefined : 'a :status that is no number'
 }
 
-/** Why a request or an answer with these trailers is malformed. */
+/** Returns the reason why these trailers are malformed, or undefined if they are valid. */
 export function validateTrailers({ pseudoMask, violation }: FieldSection): string | undefined {
   return violation ?? (pseudoMask === 0 ? undefined : 'pseudo header fields in trailers')
 }

@@ -1,32 +1,37 @@
-// field.ts: one header field, judged once, when it is read: what is in the table is not judged
-// again for each request that names it. The rules are those of RFC 9113 §8.2 and §8.3, as strict as
-// Go's server reads them: white space around a value, for one, passes.
+// `Field` is a header field that was validated once, when it was decoded, so that an HPACK table
+// entry is not validated again for each request that references it. The rules are those of RFC 9113
+// §8.2 and §8.3, applied as strictly as Go's server applies them. For example, whitespace around a
+// value is accepted.
 
 export interface Field {
   readonly name: string
   readonly value: string
-  /** As tables and limits count: RFC 7541 §4.1. */
+  /** The size that counts against table and header list limits (RFC 7541 §4.1). */
   readonly size: number
-  /** For a pseudo header its bit, otherwise 0. */
+  /** The `pseudoBit` value of a pseudo-header field, or 0 for a regular field. */
   readonly pseudo: number
-  /** Why nobody may send a field of this name, whatever its value. */
+  /** The reason why the name is invalid, regardless of the value. */
   readonly nameViolation: string | undefined
-  /** Why nobody may send this field. */
+  /** The reason why the name or the value is invalid, or undefined if the field is valid. */
   readonly violation: string | undefined
 }
 
-/** The last is of answers, the others are of requests. */
+/**
+ * A bit for each pseudo-header field. `status` belongs to responses, and the others to requests.
+ */
 export const pseudoBit = { method: 1, scheme: 2, path: 4, authority: 8, status: 16 } as const
 
+/** The overhead that HPACK adds to the size of each field (RFC 7541 §4.1). */
 export const fieldOverheadBytes = 32
 
+/** Creates a field and validates its name and value. */
 export function newField(name: string, value: string): Field {
   const pseudo = pseudoBitByName.get(name) ?? 0
   const nameViolation = pseudo === 0 ? validateRegularName(name) : undefined
   return withValue({ name, pseudo, nameViolation }, value)
 }
 
-/** A field of the same name. */
+/** Returns a field with the same name and a new value, without validating the name again. */
 export function withValue(
   { name, pseudo, nameViolation }: Pick<Field, 'name' | 'pseudo' | 'nameViolation'>,
   value: string,
@@ -44,7 +49,7 @@ const pseudoBitByName: ReadonlyMap<string, number> = new Map([
   [':status', pseudoBit.status],
 ])
 
-/** The rest of what HTTP/1.1 says about a connection; it has no place in HTTP/2. */
+/** The connection-specific fields of HTTP/1.1, which HTTP/2 forbids. */
 const connectionSpecificNames: ReadonlySet<string> = new Set([
   'connection',
   'keep-alive',
@@ -53,11 +58,11 @@ const connectionSpecificNames: ReadonlySet<string> = new Set([
   'upgrade',
 ])
 
-/** A token of RFC 9110, without upper case. */
+/** Matches an RFC 9110 token without uppercase letters. */
 const fieldNamePattern = /^[!#$%&'*+\-.^_`|~0-9a-z]+$/
 
 function validateRegularName(name: string): string | undefined {
-  // Quoted: a name that is no name may hold anything.
+  // The name is quoted, because an invalid name may contain any character.
   if (!fieldNamePattern.test(name)) return `invalid header field name ${JSON.stringify(name)}`
   if (connectionSpecificNames.has(name)) return `connection-specific header field ${name}`
   return undefined
@@ -69,7 +74,9 @@ function validateValue(name: string, value: string): string | undefined {
   return undefined
 }
 
-/** No control characters but tabs, and nothing that is more than a byte. */
+/**
+ * Returns whether every character fits in one byte and none is a control character other than tab.
+ */
 export function isValidFieldValue(value: string): boolean {
   for (let index = 0; index < value.length; index++) {
     const code = value.charCodeAt(index)

@@ -1,10 +1,11 @@
-// link.ts: what both ends of an HTTP/2 connection (RFC 9113) do alike: bytes in, frames to whom
-// they concern, and the connection's own frames answered. server-connection.ts and
-// client-connection.ts say what else their ends do. None knows a socket, so that a test can hold
-// one in its hand; socket.ts puts an end on one.
+// `FrameDispatcher` implements the part of HTTP/2 (RFC 9113) that client and server share: it
+// parses incoming bytes, dispatches the frames, and acknowledges SETTINGS and PING.
+// `ClientConnection` and `ServerConnection` add the behavior of each side. All three use a
+// `Transport` instead of a socket, so that tests can drive them directly; `attachToSocket()`
+// connects them to a real one.
 //
-// What no connection survives is thrown as a ConnectionFault anywhere below receive(), and told to
-// the end, which says GOAWAY. What a stream does not survive is a matter of stream-table.ts.
+// A connection error is thrown as an `Http2ConnectionError` anywhere below `receive()` and reported
+// to the endpoint, which sends GOAWAY. Stream errors are handled by `StreamTable`.
 
 import { connectionPreface, type FrameHeader, FrameSplitter } from './frame-splitter.js'
 import {
@@ -28,29 +29,30 @@ import {
 } from './settings.js'
 import type { StreamTable } from './stream-table.js'
 
+/** The byte stream under an HTTP/2 connection, normally a socket. */
 export interface Transport extends FrameSink {
-  /** Nothing is read from now on, or again. */
+  /** Stops reading until `resume()` is called. */
   pause(): void
   resume(): void
-  /** No more is written; what the peer still says is dropped. */
+  /** Ends the writing side. Any further data from the peer is discarded. */
   end(): void
   destroy(): void
 }
 
-/** What an end makes of frames in its own way. */
+/** The frame handling that differs between the client and the server endpoint. */
 export interface Http2Endpoint {
-  /** Nothing that comes is looked at any more. */
+  /** Whether the connection has ended, so that further input is ignored. */
   readonly isClosed: boolean
   onHeaderBlock(block: HeaderBlock): void
   onPriority(streamId: number, bytes: Buffer, start: number, end: number): void
-  /** They count from now on, and the peer is told so. */
+  /** Called when the peer's settings have been applied and acknowledged. */
   onSettings(settings: PeerSettings): void
-  /** The peer asked whether we are here, and is told. */
+  /** Called when a PING from the peer has been acknowledged. */
   onPing(): void
-  /** The peer answered a ping. */
+  /** Called when the peer acknowledges a PING. */
   onPingAck(payload: Buffer): void
   onGoaway(lastStreamId: number, code: number, debugData: Buffer): void
-  /** The peer broke a rule that no connection survives. */
+  /** Called when the peer has caused a connection error. */
   onConnectionError(error: Http2ConnectionError): void
 }
 
@@ -69,7 +71,7 @@ export class FrameDispatcher {
   #hasSettings = false
   #peerSettings = defaultPeerSettings
 
-  /** Greets the peer. */
+  /** Sends the connection preface, including the initial SETTINGS. */
   constructor(streams: StreamTable, endpoint: Http2Endpoint, options: FrameDispatcherOptions) {
     this.#endpoint = endpoint
     this.#streams = streams
@@ -92,7 +94,7 @@ export class FrameDispatcher {
     if (increment > 0) this.#scheduler.sendUint32Frame(frameType.windowUpdate, 0, increment)
   }
 
-  /** What the peer sent. */
+  /** Processes bytes received from the peer. */
   receive(chunk: Buffer): void {
     try {
       this.#splitter.push(chunk)
@@ -150,15 +152,15 @@ export class FrameDispatcher {
       case frameType.windowUpdate:
         this.#onWindowUpdate(streamId, bytes, start, end)
         break
-      case frameType.pushPromise: // a client may not, and a server was told not to
+      case frameType.pushPromise: // A client cannot push, and our client disables server push.
         throw protocolError('nobody is to push')
-      default: // of an extension: to be ignored
+      default: // Frames of unknown extensions are ignored.
     }
     return !this.#endpoint.isClosed
   }
 
   #onHeaderBlock(block: HeaderBlock | undefined): void {
-    if (block === undefined) return // it goes on
+    if (block === undefined) return // CONTINUATION frames follow.
     if ((block.streamId & 1) === 0) throw protocolError('a stream of an even number')
     this.#endpoint.onHeaderBlock(block)
   }
@@ -217,5 +219,5 @@ export class FrameDispatcher {
 
 const emptyPingPayload = Buffer.alloc(8)
 
-/** The last stream and the code. */
+/** The size of the last stream ID and the error code. */
 const minGoawayBytes = 8

@@ -1,9 +1,11 @@
-// frame-splitter.ts: cuts what a peer sends into frames; a client says its preface first. A frame
-// that arrives whole in one piece is handed on as a place in that piece, without a copy; of others
-// the parts are put together. A server may keep views of both. What a client gets is valid only
-// until onFrame() returns, as its socket reads into one buffer again and again.
+// `FrameSplitter` splits the bytes received from a peer into HTTP/2 frames. On a server it first
+// checks the client's connection preface. A frame that arrives within one chunk is passed on as a
+// range of that chunk, without copying, and other frames are reassembled. A server may keep views
+// of payloads. On a client a payload is valid only until `onFrame()` returns, because the socket
+// reuses its read buffer.
 import { frameHeaderBytes, frameSizeError, maxFramePayloadBytes, protocolError } from './frames.js'
 
+/** The client connection preface (RFC 9113 §3.4). */
 export const connectionPreface = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n', 'latin1')
 
 export interface FrameHeader {
@@ -12,28 +14,32 @@ export interface FrameHeader {
   readonly streamId: number
 }
 
-/** The payload is `bytes` from `from` to `end`. False: no more frames are wanted. */
+/**
+ * Receives a frame whose payload is `bytes` from `start` to `end`. Returns false to stop parsing.
+ */
 type OnFrame = (header: FrameHeader, bytes: Buffer, start: number, end: number) => boolean
 
 interface FrameSplitterOptions {
-  /** The preface comes first. */
+  /** Whether the input starts with the client connection preface. */
   readonly expectsPreface: boolean
   readonly onFrame: OnFrame
-  /** Nobody keeps views of payloads. */
+  /**
+   * Whether payloads are used only during `onFrame()`, so that one reassembly buffer can be reused.
+   */
   readonly reusesBuffer?: boolean
 }
 
 export class FrameSplitter {
   readonly #onFrame: OnFrame
-  /** Of the preface. */
+  /** The number of preface bytes that have been matched. */
   #prefaceBytesRead: number
   readonly #header = Buffer.allocUnsafe(frameHeaderBytes)
   #headerFilledBytes = 0
-  /** The payload being put together. */
+  /** The payload that is being reassembled. */
   #payload: Buffer | undefined
   #payloadFilledBytes = 0
   readonly #reusesBuffer: boolean
-  /** Where a lending one puts all of them together. */
+  /** The reassembly buffer for all payloads, if `reusesBuffer` is set. */
   #sharedPayload: Buffer | undefined
 
   constructor({ expectsPreface, onFrame, reusesBuffer = false }: FrameSplitterOptions) {
@@ -130,7 +136,10 @@ const readFrameHeader = (bytes: Buffer, offset: number): FrameHeader => ({
   streamId: readUint32(bytes, offset + 5) & 0x7fff_ffff,
 })
 
-/** As readUInt32BE(), whose first call takes longer than all that a short command reads. */
+/**
+ * Equivalent to `Buffer.readUInt32BE()`, whose first call takes longer than all the parsing that a
+ * short command does.
+ */
 export const readUint32 = (bytes: Buffer, offset: number): number =>
   (((bytes[offset] as number) << 24) |
     ((bytes[offset + 1] as number) << 16) |

@@ -1,20 +1,24 @@
-// frame-writer.ts: puts frames one behind the other, for one write to the socket. Small ones are
-// copied together; a large payload is kept as it is, so that nobody may change it afterwards.
+// `FrameWriter` collects outgoing HTTP/2 frames for a single socket write. Small payloads are
+// copied into one buffer. A large payload is kept by reference, so the caller must not modify it
+// afterward.
 import { frameHeaderBytes } from './frames.js'
 
-/** What a connection with little to say keeps for its frames; doubled as need be. */
+/**
+ * The initial size of the buffer, which is enough for a connection with little traffic. It doubles
+ * as needed.
+ */
 const initialBufferBytes = 1024
 
-/** Of these a buffer with nothing in it is given up. */
+/** A buffer that has grown beyond this size is released when it is emptied. */
 const maxRetainedBytes = 16 * 1024
 
-/** Payloads from this on are not copied. */
+/** Payloads of at least this size are not copied. */
 const minZeroCopyBytes = 4096
 
 export class FrameWriter {
   #buffer = Buffer.allocUnsafeSlow(initialBufferBytes)
   #filledBytes = 0
-  /** What stands before the buffer. */
+  /** The completed chunks, which precede the contents of `#buffer`. */
   #chunks: Buffer[] = []
   #chunkBytes = 0
 
@@ -27,7 +31,7 @@ export class FrameWriter {
     this.writeBytes(payload)
   }
 
-  /** What follows with put() has `length` bytes in all. */
+  /** Writes a frame header. The caller must then write exactly `length` bytes of payload. */
   writeHeader(type: number, flags: number, streamId: number, length: number): void {
     this.#reserve(frameHeaderBytes)
     const buffer = this.#buffer
@@ -51,7 +55,7 @@ export class FrameWriter {
     }
     this.#reserve(length)
     if (length < 32) {
-      // A call of set() costs more than this.
+      // For so few bytes, a loop is faster than `set()`.
       const buffer = this.#buffer
       let offset = this.#filledBytes
       for (let i = 0; i < length; i++) buffer[offset++] = bytes[i] as number
@@ -59,7 +63,7 @@ export class FrameWriter {
     this.#filledBytes += length
   }
 
-  /** The head of a message of gRPC: not compressed, and its length. */
+  /** Writes the prefix of an uncompressed gRPC message of `length` bytes. */
   writeMessagePrefix(length: number): void {
     this.#reserve(5)
     this.#buffer[this.#filledBytes++] = 0
@@ -71,7 +75,10 @@ export class FrameWriter {
     this.#putUint32(value)
   }
 
-  /** Byte by byte: the first call of writeUInt32BE() takes a tenth of a millisecond. */
+  /**
+   * Writes byte by byte, because the first call of `writeUInt32BE()` takes a tenth of a
+   * millisecond.
+   */
   #putUint32(value: number): void {
     const buffer = this.#buffer
     let offset = this.#filledBytes
@@ -82,7 +89,7 @@ export class FrameWriter {
     this.#filledBytes = offset
   }
 
-  /** All of it, as few pieces. */
+  /** Removes and returns everything that has been written, in as few chunks as possible. */
   take(): Buffer[] {
     this.#finishChunk()
     const chunks = this.#chunks
@@ -95,7 +102,7 @@ export class FrameWriter {
 
   #finishChunk(): void {
     if (this.#filledBytes === 0) return
-    // Copied: the socket may keep it for a while, and the buffer is used again.
+    // Copy the data, because the socket may hold on to it while the buffer is being reused.
     this.#chunks.push(Buffer.from(this.#buffer.subarray(0, this.#filledBytes)))
     this.#chunkBytes += this.#filledBytes
     this.#filledBytes = 0

@@ -1,14 +1,17 @@
-// frames.ts: the numbers of HTTP/2 (RFC 9113 §6, §7). Every frame has a head of nine bytes:
+// This module defines the frame types, flags and error codes of HTTP/2 (RFC 9113 §6, §7), and the
+// connection errors (§5.4.1) that several frame types share. Every frame has a nine-byte header:
 //
 //     0          3      4       5              9
 //     | length   | type | flags | R, stream id | payload ...
 //
-// The length is that of the payload; the bit R is ignored. Below are the faults that no connection
-// survives (§5.4.1), as several kinds of frames share them.
+// The length is that of the payload. The reserved bit R is ignored.
 
 export const frameHeaderBytes = 9
 
-/** Payloads that each end takes without having said so. We never say that we take more. */
+/**
+ * The default SETTINGS_MAX_FRAME_SIZE, which every endpoint accepts. We never advertise a larger
+ * one.
+ */
 export const maxFramePayloadBytes = 16_384
 
 export const frameType = {
@@ -25,7 +28,7 @@ export const frameType = {
 } as const
 
 export const flag = {
-  ack: 1, // of SETTINGS and PING
+  ack: 1, // For SETTINGS and PING.
   endStream: 1,
   endHeaders: 4,
   padded: 8,
@@ -48,13 +51,16 @@ export const errorCode = {
 
 export type ErrorCode = (typeof errorCode)[keyof typeof errorCode]
 
-/** A window may grow to this, and an id of a stream as well. */
+/** The maximum of both a flow-control window and a stream ID. */
 export const maxUint31 = 2 ** 31 - 1
 
-/** The window of a stream and of a connection before anybody said otherwise. */
+/** The initial flow-control window of a stream and of a connection. */
 export const defaultWindowBytes = 65_535
 
-/** The peer broke a rule in a way that ends the connection. */
+/**
+ * A connection error (RFC 9113 §5.4.1): a protocol violation by the peer that closes the whole
+ * connection.
+ */
 export class Http2ConnectionError extends Error {
   readonly code: ErrorCode
 
@@ -73,10 +79,11 @@ export const frameSizeError = (what: string, bytes: number) =>
 export const flowControlError = (whose: string) =>
   new Http2ConnectionError(errorCode.flowControl, `the window of ${whose}`)
 
+/** Returns the ENHANCE_YOUR_CALM error for a peer that sends too many of something. */
 export const floodError = (what: string) =>
   new Http2ConnectionError(errorCode.enhanceYourCalm, `a flood of ${what}`)
 
-/** Where the content of a frame is that may be padded: DATA or HEADERS (§6.1). */
+/** Returns the range of a DATA or HEADERS payload without its padding (RFC 9113 §6.1). */
 export function withoutPadding(flags: number, bytes: Buffer, from: number, end: number) {
   if ((flags & flag.padded) === 0) return { from, end }
   if (from === end) throw frameSizeError('a padded frame', 0)

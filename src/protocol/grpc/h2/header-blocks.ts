@@ -1,7 +1,7 @@
-// header-blocks.ts: the header blocks of a connection: from HEADERS and the CONTINUATION frames
-// behind it, between which nothing else may stand (RFC 9113 §6.10), to a request's headers or
-// trailers. Every block is decoded, whatever becomes of its stream: the table of the decoder lives
-// from all of them.
+// `HeaderBlockReader` assembles header blocks from a HEADERS frame and its CONTINUATION frames,
+// between which no other frame is allowed (RFC 9113 §6.10), and decodes them into headers or
+// trailers. Every block must be decoded, even if its stream is rejected, because each one can
+// change the HPACK dynamic table.
 
 import type { FieldSection } from './field-section.js'
 import type { FrameHeader } from './frame-splitter.js'
@@ -18,19 +18,26 @@ import {
 import { HpackDecoder } from './hpack-decoder.js'
 import { HpackError } from './huffman.js'
 
-/** Coded. As long as what the list may have decoded: no coding makes fields longer. */
+/**
+ * The limit on an encoded block. It equals the limit on the decoded header list, because encoding
+ * does not make fields longer.
+ */
 const maxBlockBytes = 64 * 1024
 
-/** Enough for such a block in frames of a kilobyte; empty ones cost no bytes. */
+/**
+ * The limit on fragments per block, which is enough for the largest block in one-kilobyte frames.
+ * It is needed because empty fragments do not count against `maxBlockBytes`.
+ */
 const maxFragments = 128
 
 const priorityBytes = 5
 
+/** A complete, decoded header block. */
 export interface HeaderBlock {
   readonly streamId: number
   readonly section: FieldSection
   readonly endsStream: boolean
-  /** It says that its stream depends on itself, which it may not. */
+  /** Whether the priority fields make the stream depend on itself, which is a protocol error. */
   readonly isSelfDependent: boolean
 }
 
@@ -45,12 +52,15 @@ export class HeaderBlockReader {
   readonly #decoder: HpackDecoder
   #partial: PartialBlock | undefined
 
-  /** `listBytesMax`: see HpackDecoderOptions. */
+  /** `maxHeaderListBytes` limits the decoded size of each block; see `HpackDecoderOptions`. */
   constructor(maxHeaderListBytes: number) {
     this.#decoder = new HpackDecoder({ maxHeaderListBytes })
   }
 
-  /** Of every frame: whether it may stand here. */
+  /**
+   * Must be called for every frame. Throws if the frame interrupts a header block or is an
+   * unexpected CONTINUATION.
+   */
   checkFrameOrder({ type, streamId }: FrameHeader): void {
     const partial = this.#partial
     if (partial === undefined ? type === frameType.continuation : type !== frameType.continuation) {
@@ -61,7 +71,7 @@ export class HeaderBlockReader {
     }
   }
 
-  /** HEADERS. Undefined: the block goes on. */
+  /** Processes a HEADERS frame. Returns undefined if CONTINUATION frames follow. */
   readHeaders(
     header: FrameHeader,
     bytes: Buffer,
@@ -84,7 +94,10 @@ export class HeaderBlockReader {
     return undefined
   }
 
-  /** CONTINUATION, after check(). */
+  /**
+   * Processes a CONTINUATION frame that has passed `checkFrameOrder()`. Returns undefined if more
+   * follow.
+   */
   readContinuation(
     { flags }: FrameHeader,
     bytes: Buffer,

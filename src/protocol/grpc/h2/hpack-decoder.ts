@@ -1,14 +1,16 @@
-// hpack-decoder.ts: reads header blocks (RFC 7541 §6). A block is a row of:
+// `HpackDecoder` decodes header blocks (RFC 7541 §6). A block is a sequence of these
+// representations:
 //
-//     1 index                         a field of the tables
-//     01 index [name] value           a field with this name, and into the table with it
-//     001 size                        the table's new size; only before all fields
-//     0000 or 0001 index [name] value a field with this name, not for the table
+//     1 index                          an indexed field
+//     01 index [name] value            a literal field that is added to the dynamic table
+//     001 size                         a dynamic table size update, only before the first field
+//     0000 or 0001 index [name] value  a literal field that is not indexed
 //
-// Numbers begin in the bits that are left of the first byte; index 0 means that the name follows.
+// An integer starts in the remaining bits of the first byte. Index 0 means that a literal name
+// follows.
 //
-// A client that calls the same methods again and again sends the same few bytes again and again,
-// as long as it puts nothing new into the table: what they mean is remembered.
+// A client that repeatedly calls the same methods sends identical short blocks, so decoded blocks
+// are cached until the dynamic table changes.
 import { type Field, newField, withValue } from './field.js'
 import { type FieldSection, FieldSectionBuilder } from './field-section.js'
 import { DynamicTable } from './hpack-tables.js'
@@ -16,16 +18,22 @@ import { decodeHuffman, HpackError } from './huffman.js'
 import { defaultTableBytes } from './literals.js'
 
 export interface HpackDecoderOptions {
-  /** What our SETTINGS allow; the client's table has this size until it says otherwise. */
+  /**
+   * Our SETTINGS_HEADER_TABLE_SIZE. The dynamic table has this size until the peer sends a size
+   * update.
+   */
   readonly maxTableBytes?: number
-  /** Of the fields of one block, as RFC 9113 §6.5.2 counts for SETTINGS_MAX_HEADER_LIST_SIZE. */
+  /**
+   * The limit on the fields of one block, counted as for SETTINGS_MAX_HEADER_LIST_SIZE (RFC 9113
+   * §6.5.2).
+   */
   readonly maxHeaderListBytes: number
 }
 
-/** Longer blocks hold strings, and hardly come twice. */
+/** Longer blocks are not cached, because they contain literals and rarely repeat. */
 const maxCachedBlockBytes = 64
 
-/** Places for blocks that are remembered; a power of two. Clients use a handful of methods. */
+/** The number of cache slots, which must be a power of two. Clients use only a few methods. */
 const cacheSlots = 32
 
 interface CachedBlock {
@@ -33,16 +41,22 @@ interface CachedBlock {
   readonly section: FieldSection
 }
 
-/** Bytes of a number after its first. Four give 2^28, more than any size that can be meant. */
+/**
+ * The limit on the bytes of an integer after its prefix. Four bytes hold 2^28, which exceeds any
+ * valid size.
+ */
 const maxContinuationBytes = 4
 
 export class HpackDecoder {
   readonly #table: DynamicTable
   readonly #maxTableBytes: number
   readonly #maxHeaderListBytes: number
-  /** By a hash of their bytes. True for the table as it is; emptied when it changes. */
+  /**
+   * The decoded blocks, indexed by a hash of their bytes. The cache is replaced whenever the
+   * dynamic table changes.
+   */
   #cache: (CachedBlock | undefined)[] = []
-  /** Where the block is read. */
+  /** The read position in the current block. */
   #offset = 0
 
   constructor({ maxTableBytes = defaultTableBytes, maxHeaderListBytes }: HpackDecoderOptions) {
@@ -51,14 +65,14 @@ export class HpackDecoder {
     this.#maxHeaderListBytes = maxHeaderListBytes
   }
 
-  /** Of the table now, as fields count. */
+  /** The current size of the dynamic table, as RFC 7541 §4.1 counts it. */
   get tableBytes(): number {
     return this.#table.sizeBytes
   }
 
   /**
-   * Every block of the connection must go through here, in the order in which they came. Throws
-   * HpackError, after which the decoder is of no use. Keeps nothing of `block`.
+   * Decodes a block, and keeps no reference to `block`. Every block of the connection must be
+   * decoded, in order of arrival. Throws `HpackError`, after which the decoder is unusable.
    */
   decode(block: Buffer, start: number, end: number): FieldSection {
     if (end - start > maxCachedBlockBytes) return this.#readBlock(block, start, end)
@@ -67,7 +81,8 @@ export class HpackDecoder {
     if (cached !== undefined && bytesEqual(cached.bytes, block, start, end)) return cached.section
     const cacheBefore = this.#cache
     const section = this.#readBlock(block, start, end)
-    // Joined values are kept by nobody else, and are as long as the client likes.
+    // Do not cache a block that changed the table, or one with joined values, which are new strings
+    // of a length that the client controls.
     if (this.#cache === cacheBefore && !section.hasJoinedValues) {
       this.#cache[slot] = { bytes: Buffer.from(block.subarray(start, end)), section }
     }
@@ -109,7 +124,9 @@ export class HpackDecoder {
     return field
   }
 
-  /** A number in the lower `bits` of the byte here, and those after it (§5.1). */
+  /**
+   * Reads an integer that starts in the low `prefixBits` bits of the current byte (RFC 7541 §5.1).
+   */
   #readInteger(block: Buffer, end: number, prefixBits: number): number {
     const prefixMax = (1 << prefixBits) - 1
     let value = (block[this.#offset++] as number) & prefixMax
@@ -123,7 +140,7 @@ export class HpackDecoder {
     throw new HpackError('integer too large')
   }
 
-  /** A string (§5.2): its first bit says whether it is coded. */
+  /** Reads a string literal (RFC 7541 §5.2). Its first bit indicates Huffman coding. */
   #readString(block: Buffer, end: number): string {
     if (this.#offset >= end) throw new HpackError('truncated field')
     const isHuffmanCoded = (block[this.#offset] as number) >= 0x80
@@ -144,7 +161,7 @@ function hashBytes(block: Buffer, start: number, end: number): number {
   let hash = 0
   for (let offset = start; offset < end; offset++)
     hash = (Math.imul(hash, 31) + (block[offset] as number)) | 0
-  return hash ^ (hash >>> 5) // the last bytes alone would decide
+  return hash ^ (hash >>> 5) // Mix in higher bits, or only the last bytes would select the slot.
 }
 
 function bytesEqual(bytes: Buffer, block: Buffer, start: number, end: number): boolean {

@@ -1,8 +1,8 @@
-// hpack-encoder.ts: writes header blocks (RFC 7541 §6). Either end of gRPC says the same few things
-// over and over, so a field goes into the table the first time, and is one byte from then on.
+// `HpackEncoder` encodes header blocks (RFC 7541 §6). gRPC sends the same few fields repeatedly, so
+// a field is added to the dynamic table on first use and takes one byte after that.
 //
-// The table is filled once and then left: nothing that would push another field out goes in. So the
-// encoder needs no copy of it, only in which order things went in: the newest has the number 62.
+// Entries are never evicted: a field that does not fit is not indexed. The encoder therefore needs
+// only the insertion order of the entries, of which the newest has index 62.
 import { fieldOverheadBytes, isValidFieldName, isValidFieldValue } from './field.js'
 import { firstDynamicIndex, staticTable } from './hpack-tables.js'
 import {
@@ -13,10 +13,13 @@ import {
   writeString,
 } from './literals.js'
 
-/** A number takes at most so many bytes. */
+/** The maximum size of an encoded integer. */
 const maxIntegerBytes = 5
 
-/** Headers and trailers of calls that go well are two; they are looked through for each. */
+/**
+ * The size of the block cache, which is searched linearly. Successful calls need only two blocks:
+ * headers and trailers.
+ */
 const cacheSlots = 4
 
 interface CachedBlock {
@@ -25,24 +28,33 @@ interface CachedBlock {
 }
 
 export class HpackEncoder {
-  /** Of the peer's table. We do not ask for more than every client has. */
+  /**
+   * The size limit of the peer's dynamic table. It never exceeds the default, which every peer
+   * supports.
+   */
   #maxTableBytes = defaultTableBytes
   #tableBytes = 0
-  /** By name and value: how many went into the table before. */
+  /** The insertion position of each table entry, by name and then by value. */
   readonly #positions = new Map<string, Map<string, number>>()
   #entryCount = 0
-  /** The peer has to be told that its table was emptied, and of its new size. */
+  /**
+   * Whether the next block must start with size updates that empty the peer's table and set its new
+   * size.
+   */
   #needsSizeUpdate = false
-  /** Blocks of numbers only, by the array that was asked for; emptied when numbers change. */
+  /**
+   * Blocks that consist only of indexed fields, keyed by the identity of their array. The cache is
+   * cleared when indexes change.
+   */
   #cache: CachedBlock[] = []
-  /** Which of them goes next. */
+  /** The cache slot to overwrite next. */
   #nextCacheSlot = 0
 
   /**
-   * Every block must be sent, in the order in which they were made: the peer's table follows
-   * them. Who often needs the same block passes the same array, unchanged, and gets the same bytes,
-   * which nobody may change. Names and values must be what HTTP allows, a character a byte: others
-   * are thrown as a TypeError, and nothing is to be sent.
+   * Encodes a header block. Blocks must be sent in the order in which they were encoded, because
+   * they update the peer's table. Passing the same, unmodified array again may return a cached
+   * buffer, which must not be modified. Names and values must be valid in HTTP, with one byte per
+   * character. Otherwise this throws a TypeError, and nothing must be sent.
    */
   encode(fields: readonly HeaderField[]): Buffer {
     for (const cached of this.#cache) if (cached.fields === fields) return cached.block
@@ -54,16 +66,17 @@ export class HpackEncoder {
     try {
       for (const field of fields) offset = this.#writeField(block, offset, field)
     } catch (error) {
-      this.#resetTable() // what fields before it put there will not be said
+      this.#resetTable() // The peer will never receive the entries that earlier fields added.
       throw error
     }
     const encoded = block.subarray(0, offset)
-    // A byte a field: numbers, and nothing that is to be said once only.
+    // One byte per field means that all fields are indexed and the block changes no state, so it
+    // can be reused.
     if (start === 0 && offset === fields.length) this.#cacheBlock(fields, encoded)
     return encoded
   }
 
-  /** The peer's SETTINGS_HEADER_TABLE_SIZE. */
+  /** Applies the peer's SETTINGS_HEADER_TABLE_SIZE. */
   setMaxTableSize(bytes: number): void {
     const size = Math.min(bytes, defaultTableBytes)
     if (size === this.#maxTableBytes) return
@@ -71,7 +84,7 @@ export class HpackEncoder {
     this.#resetTable()
   }
 
-  /** Begins the table anew. */
+  /** Empties the dynamic table. */
   #resetTable(): void {
     this.#needsSizeUpdate = true
     this.#tableBytes = 0
@@ -87,8 +100,8 @@ export class HpackEncoder {
   }
 
   /**
-   * To nothing, and then to the new size: whatever sizes there were in between, the smallest was no
-   * less (§4.2), and both tables are empty.
+   * Writes a size update to 0 and another to the new size. This empties the peer's table, and
+   * satisfies the rule that the smallest intermediate size must be signaled (RFC 7541 §4.2).
    */
   #writeSizeUpdates(block: Buffer): number {
     this.#needsSizeUpdate = false
@@ -116,7 +129,10 @@ export class HpackEncoder {
     return position === undefined ? undefined : firstDynamicIndex + this.#entryCount - 1 - position
   }
 
-  /** Whether the field goes into the peer's table. */
+  /**
+   * Adds the field to the dynamic table if it is worth indexing and fits. Returns whether it was
+   * added.
+   */
   #tryAddEntry(name: string, value: string): boolean {
     const size = name.length + value.length + fieldOverheadBytes
     if (!shouldIndex(name, value)) return false
@@ -125,13 +141,15 @@ export class HpackEncoder {
     const values = this.#positions.get(name) ?? new Map<string, number>()
     values.set(value, this.#entryCount++)
     this.#positions.set(name, values)
-    this.#cache = [] // what was there has another number now
+    this.#cache = [] // The indexes of all existing entries have shifted.
     this.#nextCacheSlot = 0
     return true
   }
 }
 
-/** Of a name's numbers the first; its others follow. */
+/**
+ * The first static table index of each name. Other entries with the same name follow it directly.
+ */
 const staticNameIndexes = new Map<string, number>()
 for (let index = firstDynamicIndex - 1; index > 0; index--) {
   staticNameIndexes.set(staticTable[index]?.[0] ?? '', index)

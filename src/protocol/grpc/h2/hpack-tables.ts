@@ -1,16 +1,16 @@
-// hpack-tables.ts: the fields that a header block can name by number (RFC 7541 §2.3). The first 61
-// are always the same; behind them comes what this connection's blocks put there, the newest first:
+// This module implements the HPACK tables, whose fields a header block references by index (RFC
+// 7541 §2.3). The 61 static entries are followed by the connection's dynamic entries, newest first:
 //
 //     1 ... 61 | 62    ...    61 + count
-//     static   | newest ... oldest, which goes first
+//     static   | newest ... oldest (evicted first)
 import { type Field, fieldOverheadBytes, newField } from './field.js'
 import { HpackError } from './huffman.js'
 
 type TableEntry = readonly [name: string, value: string]
 
 /**
- * Names and values by number, in the order of RFC 7541 appendix A; nothing has the number 0. Made
- * with little code, because every short command waits for it.
+ * The static table (RFC 7541 Appendix A), in which index 0 is unused. It is built with little code,
+ * because every short command pays for that at startup.
  */
 export const staticTable: readonly (TableEntry | undefined)[] = [
   undefined,
@@ -51,9 +51,13 @@ function entriesWithoutValue(names: string): TableEntry[] {
   return entries
 }
 
+/** The index of the newest dynamic table entry. */
 export const firstDynamicIndex = staticTable.length
 
-/** By number. Judged when they are first asked for: of most nobody ever does. */
+/**
+ * The static entries as validated fields, by index. They are created lazily, because most are never
+ * used.
+ */
 const staticFields: (Field | undefined)[] = []
 
 function staticField(index: number): Field | undefined {
@@ -66,23 +70,29 @@ function staticField(index: number): Field | undefined {
   return field
 }
 
+/** The decoder's dynamic table. */
 export class DynamicTable {
-  /** A ring. The place of the nth field that went in is the remainder of n. */
+  /** A ring buffer. The nth inserted field is in slot n modulo `#capacity`. */
   readonly #slots: (Field | undefined)[] = []
   readonly #capacity: number
-  /** How many went in so far, and how many of them have gone again. */
+  /** The total numbers of fields that have been inserted and evicted. */
   #insertedCount = 0
   #evictedCount = 0
   sizeBytes = 0
   #maxBytes: number
 
-  /** `bytesMax` is also the most that resize() may ask for. */
+  /**
+   * `maxBytes` is the initial size limit, and also the largest that may be passed to `resize()`.
+   */
   constructor(maxBytes: number) {
     this.#maxBytes = maxBytes
     this.#capacity = Math.floor(maxBytes / fieldOverheadBytes)
   }
 
-  /** The field with that number, in whichever table. */
+  /**
+   * Returns the field at `index` in the static or dynamic table. Throws `HpackError` if there is
+   * none.
+   */
   at(index: number): Field {
     const position = this.#insertedCount - 1 - (index - firstDynamicIndex)
     const field = index < firstDynamicIndex ? staticField(index) : this.#fieldAtPosition(position)
@@ -90,7 +100,10 @@ export class DynamicTable {
     return field
   }
 
-  /** What is larger than the table empties it, and that is no error (§4.4). */
+  /**
+   * Inserts a field. One that is larger than the table empties it, which is not an error (RFC 7541
+   * §4.4).
+   */
   add(field: Field): void {
     this.#evict(Math.max(0, this.#maxBytes - field.size))
     if (field.size > this.#maxBytes) return

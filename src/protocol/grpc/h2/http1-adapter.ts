@@ -1,12 +1,16 @@
-// foreign.ts: a request over HTTP/2 that is no gRPC, such as a curl's for /health, in the form in
-// which Node's server of HTTP/1.1 shows its own: whoever answers those answers these.
+// This module adapts an HTTP/2 request that is not gRPC, such as curl's request for /health, to the
+// request and response objects of Node's HTTP/1.1 server. The same handlers can then serve both
+// protocols.
 import type { IncomingHttpHeaders } from 'node:http'
 import type { Socket } from 'node:net'
 import { Readable, Writable } from 'node:stream'
 import { errorCode } from './frames.js'
 import type { HeaderFields, Stream } from './stream.js'
 
-/** The two halves. `wallMs`: the time of day, in milliseconds since 1970. */
+/**
+ * Creates the request and response objects for a stream. `wallMs` is the Unix time in milliseconds,
+ * for the Date header.
+ */
 export function adaptToHttp1(stream: Stream, socket: Socket, wallMs: number) {
   const request = new RequestAdapter(stream, socket)
   const response = new ResponseAdapter(stream, wallMs)
@@ -25,7 +29,7 @@ export function adaptToHttp1(stream: Stream, socket: Socket, wallMs: number) {
   return { request, response }
 }
 
-/** What our handlers use of an IncomingMessage. */
+/** The subset of `IncomingMessage` that our handlers use. */
 class RequestAdapter extends Readable {
   readonly httpVersion = '2.0'
   readonly method: string
@@ -41,7 +45,8 @@ class RequestAdapter extends Readable {
     this.socket = socket
     this.method = stream.headers[':method'] ?? ''
     this.url = stream.headers[':path'] ?? ''
-    // The host of HTTP/1.1; a request may have both, of which :authority counts (RFC 9113 §8.3.1).
+    // :authority replaces the Host header of HTTP/1.1, and takes precedence if both are present
+    // (RFC 9113 §8.3.1).
     const host = stream.headers[':authority'] ?? stream.headers.host
     this.headers = { ...stream.headers, ...(host === undefined ? {} : { host }) }
   }
@@ -60,7 +65,7 @@ class RequestAdapter extends Readable {
   }
 }
 
-/** They are about a connection of HTTP/1.1 (RFC 9113 §8.2.2). */
+/** The connection-specific fields of HTTP/1.1, which HTTP/2 forbids (RFC 9113 §8.2.2). */
 const connectionSpecificNames = new Set([
   'connection',
   'keep-alive',
@@ -68,7 +73,7 @@ const connectionSpecificNames = new Set([
   'upgrade',
 ])
 
-/** What our handlers use of a ServerResponse. */
+/** The subset of `ServerResponse` that our handlers use. */
 class ResponseAdapter extends Writable {
   statusCode = 200
   headersSent = false
@@ -98,7 +103,7 @@ class ResponseAdapter extends Writable {
 
   override _write(chunk: Buffer, _encoding: string, done: () => void): void {
     this.#sendHeaders()
-    // An answer to HEAD is its headers.
+    // A response to HEAD has no body.
     if (this.#stream.headers[':method'] === 'HEAD') done()
     else if (this.#stream.write(Buffer.from(chunk))) done()
     else this.#pendingWriteCallback = done

@@ -1,14 +1,14 @@
-// huffman.ts: strings in the Huffman code of HPACK (RFC 7541 §5.2, appendix B).
+// This module decodes strings in HPACK's Huffman code (RFC 7541 §5.2, Appendix B).
 //
-// The code is canonical: of two symbols the one with the shorter code, or else the smaller one,
-// comes first, and codes are counted up in that order. So the lengths say everything, and the codes
-// are made from them, when the first coded string comes.
+// The code is canonical: symbols are sorted by code length and then by value, and codes are
+// assigned consecutively in that order. The lengths therefore determine the codes, which are
+// computed when the first coded string arrives.
 //
-// The decoder is a machine that takes four bits at a time. Its states are the inner nodes of the
-// tree of codes: where in a code the bits so far have led. No code is shorter than five bits, so a
-// step ends one symbol at most.
+// The decoder is a state machine that consumes four bits at a time. Its states are the internal
+// nodes of the code tree. No code is shorter than five bits, so a transition emits at most one
+// symbol.
 
-/** Bits of the codes of the bytes 0 to 255, sixteen a line. */
+/** The code length in bits of each byte from 0 to 255, sixteen per line. */
 const codeLengths: readonly number[] = [
   [13, 23, 28, 28, 28, 28, 28, 28, 28, 24, 30, 28, 28, 30, 28, 28],
   [28, 28, 28, 28, 28, 28, 30, 28, 28, 28, 28, 28, 28, 28, 28, 28],
@@ -31,28 +31,30 @@ const codeLengths: readonly number[] = [
 const minCodeLength = 5
 const maxCodeLength = 30
 
-/** The code of thirty ones is no byte, but the end of a string that is never sent whole. */
+/** The EOS symbol, whose code is thirty 1 bits. It must never appear in full in a string. */
 const endOfString = 256
 
 /**
- * The tree of codes, level by level; a level is a number of bits. The codes of a level are counted
- * up from the left, so its leaves stand on the left and its inner nodes on the right of them, and
- * nobody has to draw the tree: a few numbers a level, which take no time at the start, say it all.
+ * One level of the code tree, which holds the codes of one bit length. In a canonical code, the
+ * leaves of a level come before its internal nodes. A few numbers per level therefore describe the
+ * whole tree, and no time is spent building it at startup.
  */
 interface TreeLevel {
-  /** The codes from here on, up to `firstInner`, are symbols. */
+  /**
+   * The first code of this level. Codes from here up to, but excluding, `firstInner` are symbols.
+   */
   readonly firstLeaf: number
-  /** The codes from here on lead further down. */
+  /** The first code of this level that is an internal node. */
   readonly firstInner: number
-  /** Place of the symbol of `firstLeaf`. */
+  /** The index in `symbols` of the symbol for `firstLeaf`. */
   readonly firstSymbol: number
-  /** Number of the state of `firstInner`. */
+  /** The state number of the node `firstInner`. */
   readonly firstState: number
 }
 
 interface CodeTree {
   readonly levels: readonly TreeLevel[]
-  /** In the order of their codes. */
+  /** The symbols in the order of their codes. */
   readonly symbols: readonly number[]
 }
 
@@ -77,30 +79,35 @@ function buildCodeTree(): CodeTree {
   return { levels, symbols }
 }
 
-// A step: the next state in the upper bits, then whether a symbol has ended, then the symbol.
+// A transition is packed into one integer: the next state in the high bits, then a flag that a
+// symbol is complete, then that symbol.
 const stateShift = 9
 const symbolFlag = 0x100
 
-/** In place of a step: the code of the end of a string, which must not come. */
+/** The value that replaces a transition that would complete the EOS code, which is an error. */
 const invalidTransition = 0xffff_ffff
 
 interface StateMachine extends CodeTree {
   /**
-   * By state times 16 plus the next four bits. 0: not worked out yet, as most never are; whoever
-   * comes back to the root has a symbol.
+   * The transitions, indexed by state * 16 + the next four bits. They are computed lazily, and 0
+   * means not yet computed. No real transition is 0, because returning to the root always emits a
+   * symbol.
    */
   readonly transitions: Uint32Array
-  /** By state: whether a string may end there, after less than a byte of ones. */
+  /**
+   * For each state, whether a string may end there, that is, after fewer than eight 1 bits of
+   * padding.
+   */
   readonly mayEnd: Uint8Array
 }
 
-/** A tree with so many leaves has one inner node less. */
+/** A binary tree with 257 leaves (256 bytes and EOS) has 256 internal nodes. */
 const stateCount = codeLengths.length
 
 function buildStateMachine(): StateMachine {
   const tree = buildCodeTree()
   const mayEnd = new Uint8Array(stateCount)
-  // Of ones alone is the last inner node of a level.
+  // The node reached by 1 bits alone is the last internal node of its level.
   for (const { firstState } of tree.levels.slice(1, 9)) mayEnd[firstState - 1] = 1
   return { ...tree, transitions: new Uint32Array(stateCount * 16), mayEnd }
 }
@@ -130,12 +137,15 @@ function computeTransition({ levels, symbols }: CodeTree, state: number, nibble:
   return ((code - codeOffset(levels[bits] as TreeLevel)) << stateShift) | symbol
 }
 
-/** From the number of a state to the bits that lead there. */
+/** Returns the number to add to a state of this level to get the code bits that lead to it. */
 const codeOffset = ({ firstInner, firstState }: TreeLevel): number => firstInner - firstState
 
 let machine: StateMachine | undefined
 
-/** What every gRPC server says in this code: a short command need not make the machine. */
+/**
+ * The coded strings that every gRPC server sends. Looking them up saves a short command from
+ * building the state machine.
+ */
 const commonStrings: ReadonlyMap<string, string> = new Map([
   ['\x1d\x75\xd0\x62\x0d\x26\x3d\x4c\x4d\x65\x64', 'application/grpc'],
   ['\x9a\xca\xc8\xb2\x12\x34\xda\x8f', 'grpc-status'],
@@ -143,10 +153,13 @@ const commonStrings: ReadonlyMap<string, string> = new Map([
 ])
 const maxCommonStringBytes = 11
 
-/** Fits most strings. Nothing in it outlives a call. */
+/** A reusable output buffer that fits most strings. Its contents are valid only during one call. */
 const scratch = Buffer.allocUnsafeSlow(1024)
 
-/** The string, a character a byte. Throws HpackError for an end that is no padding. */
+/**
+ * Decodes a Huffman-coded string, with one character per byte. Throws `HpackError` if it contains
+ * EOS or has invalid padding.
+ */
 export function decodeHuffman(bytes: Buffer, start: number, end: number): string {
   if (end - start <= maxCommonStringBytes) {
     const text = commonStrings.get(bytes.toString('latin1', start, end))
@@ -173,7 +186,8 @@ export function decodeHuffman(bytes: Buffer, start: number, end: number): string
 }
 
 /**
- * A header block cannot be read (RFC 7541). The tables of both ends are out of step from here on,
- * so the connection ends with COMPRESSION_ERROR (RFC 9113 §4.3), and its decoder is of no more use.
+ * An error for a header block that cannot be decoded (RFC 7541). The two endpoints' tables are then
+ * out of sync, so the decoder is unusable and the connection must be closed with COMPRESSION_ERROR
+ * (RFC 9113 §4.3).
  */
 export class HpackError extends Error {}

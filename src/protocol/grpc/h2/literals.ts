@@ -1,13 +1,13 @@
-// literals.ts: header fields that are written out (RFC 7541 §6.2), and which of them the peer is to
-// keep in its table.
+// This module encodes HPACK literal header fields (RFC 7541 §6.2), and decides which fields are
+// worth adding to the peer's dynamic table.
 import { fieldOverheadBytes, isValidFieldValue } from './field.js'
 
 export type HeaderField = readonly [name: string, value: string]
 
-/** Size of a table before anybody said otherwise, in bytes as fields count. */
+/** The default SETTINGS_HEADER_TABLE_SIZE. */
 export const defaultTableBytes = 4096
 
-/** Fields that are different every time would only fill the table. */
+/** Fields whose value changes with every message. Indexing them would only fill up the table. */
 const volatileNames: ReadonlySet<string> = new Set([
   'content-length',
   'date',
@@ -17,17 +17,20 @@ const volatileNames: ReadonlySet<string> = new Set([
   'last-modified',
 ])
 
-/** Of a field in the table: half a dozen of the longest are to fit. */
+/**
+ * The size limit for an indexed field, chosen so that half a dozen of the largest fit in the table.
+ */
 const maxIndexedFieldBytes = 512
 
+/** Returns whether a field should be added to the dynamic table. */
 export function shouldIndex(name: string, value: string): boolean {
   const size = name.length + value.length + fieldOverheadBytes
   return !volatileNames.has(name) && !name.endsWith('-bin') && size <= maxIndexedFieldBytes
 }
 
 /**
- * The head of a first call, without the tables of HpackEncoder: to make them would take a tenth of
- * what a short command has. The peer's table becomes the same.
+ * Encodes the headers of a connection's first call without `HpackEncoder`, whose setup would take a
+ * tenth of a short command's time. The peer's dynamic table ends up the same as with the encoder.
  */
 export function encodeFirstHeaders(fields: readonly HeaderField[]): Buffer {
   let maxSize = 0
@@ -37,7 +40,7 @@ export function encodeFirstHeaders(fields: readonly HeaderField[]): Buffer {
   for (const [name, value] of fields) {
     if (!isValidFieldValue(value))
       throw new TypeError(`no header field: ${JSON.stringify([name, value])}`)
-    // Everybody has these two in a table that never changes.
+    // These two fields are in the static table, so the encoder would not index them either.
     const isStatic = name === ':method' || name === ':scheme'
     block[offset++] = isStatic || !shouldIndex(name, value) ? 0 : 0x40
     offset = writeString(block, writeString(block, offset, name), value)
@@ -45,7 +48,10 @@ export function encodeFirstHeaders(fields: readonly HeaderField[]): Buffer {
   return block.subarray(0, offset)
 }
 
-/** In the lower `bits` of a byte whose upper ones are `pattern`, and as many more as it needs. */
+/**
+ * Writes an HPACK integer (RFC 7541 §5.1) that starts in the low `prefixBits` bits of a byte whose
+ * high bits are `pattern`. Returns the offset after it.
+ */
 export function writeInteger(
   block: Buffer,
   start: number,
@@ -66,6 +72,10 @@ export function writeInteger(
   return offset
 }
 
+/**
+ * Writes an HPACK string literal without Huffman coding (RFC 7541 §5.2). Returns the offset after
+ * it.
+ */
 export function writeString(block: Buffer, start: number, text: string): number {
   const offset = writeInteger(block, start, 0, 7, text.length)
   return offset + block.write(text, offset, 'latin1')

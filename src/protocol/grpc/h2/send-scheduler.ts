@@ -1,8 +1,8 @@
-// outflow.ts: what a connection sends, in which order, and when. All of one turn of the event loop
-// goes in one write. Data waits for three things: the window of its stream, the window of the
-// connection, and the socket, which is given no more than it can soon be rid of. Streams that wait
-// for the latter two stand in a ring and send a frame each in turn, so that a large answer does not
-// hold up the others.
+// `SendScheduler` decides when and in which order an HTTP/2 connection sends its frames. All frames
+// from one turn of the event loop are sent in one write. DATA is limited by the stream's window,
+// the connection's window, and the amount buffered in the socket. Streams that are blocked by the
+// last two send one frame each in round-robin order, so that a large response does not delay the
+// others.
 
 import { FrameWriter } from './frame-writer.js'
 import { defaultWindowBytes, flag, frameType, maxFramePayloadBytes, maxUint31 } from './frames.js'
@@ -10,22 +10,28 @@ import { HpackEncoder } from './hpack-encoder.js'
 import { grpcResponseHeaders, type HeaderFields, okTrailers, type Stream } from './stream.js'
 import { afterTurn } from './turn.js'
 
-/** Where frames go. */
+/** The destination of outgoing frames. */
 export interface FrameSink {
-  /** Handed over and not yet sent. */
+  /** The number of bytes that have been written but not yet sent. */
   readonly pendingBytes: number
-  /** When much was written, the connection is told (drained()) that all of it has left. */
+  /**
+   * Writes the chunks. After a large write, the endpoint's `onTransportDrain()` is called once
+   * everything has been sent.
+   */
   write(chunks: readonly Buffer[]): void
 }
 
-/** Enough to keep a fast client busy; beyond this, answers wait where they can be withdrawn. */
+/**
+ * This is enough to keep a fast peer busy. Further data stays in the streams' queues, where it can
+ * still be canceled.
+ */
 const maxPendingBytes = 256 * 1024
 
 const emptyPayload = Buffer.alloc(0)
 
 interface SendSchedulerOptions {
   readonly sink: FrameSink
-  /** The stream's own side is done: END_STREAM went. */
+  /** Called when END_STREAM has been sent, which closes the local side of the stream. */
   onEnded(stream: Stream): void
 }
 
@@ -34,7 +40,9 @@ export class SendScheduler {
   readonly #onEnded: (stream: Stream) => void
   readonly #writer = new FrameWriter()
   readonly #encoder = new HpackEncoder()
-  /** With data, and held up by the connection's window or the socket. */
+  /**
+   * The round-robin queue of streams whose data is blocked by the connection window or the socket.
+   */
   readonly #blockedStreams = new Set<Stream>()
   #sendWindow = defaultWindowBytes
   #isFlushScheduled = false
@@ -45,23 +53,25 @@ export class SendScheduler {
     this.#onEnded = onEnded
   }
 
-  /** Bytes that the peer has not taken from us. */
+  /** The number of outgoing bytes that the peer has not yet accepted. */
   get pendingBytes(): number {
     return this.#sink.pendingBytes + this.#writer.size
   }
 
-  /** So much waits for the socket that nothing more should be begun before it has proceeded. */
+  /**
+   * Whether so much output is pending that nothing new should be started until the socket drains.
+   */
   get isFull(): boolean {
     return this.pendingBytes > maxPendingBytes
   }
 
-  /** What stands before all frames. */
+  /** Sends the client connection preface, which must precede all frames. */
   sendPreface(preface: Uint8Array): void {
     this.#writer.writeBytes(preface)
     this.#scheduleFlush()
   }
 
-  /** A frame of the connection's own, at once. */
+  /** Sends a control frame, which is not subject to flow control. */
   sendControlFrame(
     type: number,
     flags: number,
@@ -72,14 +82,14 @@ export class SendScheduler {
     this.#scheduleFlush()
   }
 
-  /** A frame whose payload is one number. */
+  /** Sends a frame whose payload is one 32-bit integer: RST_STREAM or WINDOW_UPDATE. */
   sendUint32Frame(type: number, streamId: number, value: number): void {
     this.#writer.writeHeader(type, 0, streamId, 4)
     this.#writer.writeUint32(value)
     this.#scheduleFlush()
   }
 
-  /** The peer's table of header fields takes this from now on. */
+  /** Applies the peer's SETTINGS_HEADER_TABLE_SIZE. */
   setMaxHeaderTableSize(bytes: number): void {
     this.#encoder.setMaxTableSize(bytes)
   }
@@ -91,7 +101,10 @@ export class SendScheduler {
     this.#scheduleFlush()
   }
 
-  /** The whole of a small answer. False: not all of it can go now, and nothing went. */
+  /**
+   * Sends the headers, message and trailers of a small unary response together. Returns false, and
+   * sends nothing, if they cannot all be sent now.
+   */
   trySendUnaryResponse(stream: Stream, message: Uint8Array): boolean {
     const size = 5 + message.length
     if (stream.hasSentHeaders || size > maxFramePayloadBytes) return false
@@ -112,8 +125,9 @@ export class SendScheduler {
     return true
   }
 
+  /** Sends as much of the stream's queued data as flow control allows, and schedules the rest. */
   send(stream: Stream): void {
-    if (stream.isLocalDone) return // its window may still grow
+    if (stream.isLocalDone) return // A finished stream can still get a WINDOW_UPDATE.
     if (stream.queuedBytes > 0 && (this.#blockedStreams.size > 0 || this.#isBlocked)) {
       this.#blockedStreams.add(stream)
       return
@@ -125,7 +139,7 @@ export class SendScheduler {
     }
   }
 
-  /** False: the window is larger than windows may be. */
+  /** Increases the connection's send window. Returns false if it then exceeds the maximum. */
   growWindow(bytes: number): boolean {
     this.#sendWindow += bytes
     if (this.#sendWindow > maxUint31) return false
@@ -133,9 +147,10 @@ export class SendScheduler {
     return true
   }
 
-  /** The socket or the window has room again. */
+  /** Resumes the blocked streams, after the socket has drained or the window has grown. */
   resume(): void {
-    // Streams that are put back come again at the end: a Set goes through its additions, too.
+    // A stream that is added back is visited again at the end, because iterating over a `Set`
+    // includes later additions.
     for (const stream of this.#blockedStreams) {
       if (this.#isBlocked) return
       this.#blockedStreams.delete(stream)
@@ -160,7 +175,10 @@ export class SendScheduler {
     return this.#sendWindow <= 0 || this.isFull
   }
 
-  /** One frame of data, or the end. True: there is more that the stream's window lets through. */
+  /**
+   * Sends one DATA frame, the end of the stream, or both. Returns true if the stream has more data
+   * that its window allows.
+   */
   #sendFrame(stream: Stream): boolean {
     if (stream.queuedBytes > 0) {
       const allowedBytes = Math.min(maxFramePayloadBytes, stream.sendWindow, this.#sendWindow)
@@ -183,7 +201,7 @@ export class SendScheduler {
     return false
   }
 
-  /** Who waited for room is told, even if nothing more is to come. */
+  /** Notifies a writer that is waiting for the queue to empty, even if the stream is ending. */
   #notifyDrain(stream: Stream): void {
     if (!stream.needsDrain) return
     stream.needsDrain = false
@@ -226,7 +244,10 @@ export class SendScheduler {
     this.#onEnded(stream)
   }
 
-  /** A block that is too long for one frame goes on in others (RFC 9113 §6.10). */
+  /**
+   * Sends a header block, using CONTINUATION frames if it does not fit in one frame (RFC 9113
+   * §6.10).
+   */
   #writeHeaderBlock(stream: Stream, fields: HeaderFields, endsStream: boolean): void {
     const block = this.#encoder.encode(fields)
     const endStreamFlag = endsStream ? flag.endStream : 0

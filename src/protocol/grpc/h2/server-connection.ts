@@ -1,10 +1,11 @@
-// server-connection.ts: the server's end of an HTTP/2 connection: which streams a client may open,
-// how the two part, and what is done about a client that reads nothing or keeps us busy for
-// nothing.
+// `ServerConnection` is the server endpoint of an HTTP/2 connection. It accepts or refuses the
+// client's streams, performs graceful shutdown, and protects the server from clients that do not
+// read or that flood it with frames.
 //
-// A stream is idle before its id was named, then in the table, then closed for ever; ids rise. So
-// the last id that was taken tells idle ones from closed ones, of which nothing is kept but the
-// latest numbers of those that we reset: their clients may not have heard of it yet.
+// A stream is idle until its ID is used, then open (in the `StreamTable`), and then closed
+// permanently. IDs only increase, so the last accepted ID separates idle streams from closed ones.
+// Nothing is kept of closed streams except the IDs of those that the server reset recently, because
+// the client may not have received the reset yet.
 import type { Clock, Timer } from '../../../platform/clock.js'
 import { validateRequestHeaders } from './field-section.js'
 import { FrameDispatcher, type Http2Endpoint, type Transport } from './frame-dispatcher.js'
@@ -23,35 +24,44 @@ import type { LocalSettings } from './settings.js'
 import type { Stream } from './stream.js'
 import { type StreamPolicy, StreamTable } from './stream-table.js'
 
-/** What lies around unread by a client that goes on to ask: it is not listened to meanwhile. */
+/** The amount of unsent output above which the server stops reading from the client. */
 const maxPendingBytes = 1024 * 1024
 
-/** A client that does not answer the ping behind a first GOAWAY gets the second without it. */
+/**
+ * How long to wait for the acknowledgment of the ping after the first GOAWAY before sending the
+ * second anyway.
+ */
 const goawayPingTimeoutMs = 5_000
 
-/** How long a client that was told to go may take to hang up, when it has its answers. */
+/**
+ * How long a client may take to close the connection after GOAWAY, once all its responses have been
+ * sent.
+ */
 const lingerMs = 1_000
 
-/** How often it may be given as long again while the last answers of its calls still leave. */
+/** The limit on the number of `lingerMs` periods while the last responses are still being sent. */
 const maxLingerPeriods = 60
 
-/** Reset by us, and still remembered: trailers on their way break no rule (RFC 9113 §5.1). */
+/**
+ * The number of locally reset streams that are remembered, because trailers already in flight are
+ * not a protocol error (RFC 9113 §5.1).
+ */
 const maxRememberedResets = 100
 
 export interface ServerConnectionOptions extends LocalSettings {
   readonly connectionWindowBytes: number
   readonly clock: Pick<Clock, 'now' | 'after'>
   onStream(stream: Stream): void
-  /** The client asked whether we are here. */
+  /** Called when the client sends a PING. */
   onPing(): void
   onConnectionError(error: Http2ConnectionError): void
 }
 
 type Phase =
   | 'open'
-  /** GOAWAY went, with the promise that calls on their way are still taken. */
+  /** The first GOAWAY has been sent. Streams that are already in flight are still accepted. */
   | 'warned'
-  /** GOAWAY went, and streams behind the last are refused. */
+  /** The final GOAWAY has been sent. Streams above its last stream ID are refused. */
   | 'draining'
   | 'over'
 
@@ -63,13 +73,16 @@ export class ServerConnection implements Http2Endpoint, StreamPolicy {
   readonly #dispatcher: FrameDispatcher
   readonly #streams: StreamTable
   readonly #settingsLimiter: TokenBucket
-  /** Frames of DATA without data. */
+  /** Limits the rate of empty DATA frames. */
   readonly #emptyFrameLimiter: TokenBucket
-  /** Calls that the client takes back, or has us give up by breaking their rules. */
+  /**
+   * Limits the rate of streams that the client resets, or makes the server reset by causing a
+   * stream error.
+   */
   readonly #resetLimiter: TokenBucket
-  /** Of the streams that were taken. */
+  /** The highest stream ID that was accepted. */
   #lastStreamId = 0
-  /** The latest, oldest first. */
+  /** The IDs of the streams that the server reset most recently, oldest first. */
   readonly #recentResetIds = new Set<number>()
   #phase: Phase = 'open'
   #isPaused = false
@@ -91,7 +104,7 @@ export class ServerConnection implements Http2Endpoint, StreamPolicy {
     return this.#phase === 'over'
   }
 
-  /** What the client sent. */
+  /** Processes bytes received from the client. */
   receive(chunk: Buffer): void {
     if (this.isClosed) return
     this.#dispatcher.receive(chunk)
@@ -101,7 +114,7 @@ export class ServerConnection implements Http2Endpoint, StreamPolicy {
     }
   }
 
-  /** All that was handed to the transport has left. */
+  /** Called when the transport has sent everything that was written to it. */
   onTransportDrain(): void {
     this.#scheduler.resume()
     if (!this.#isPaused) return
@@ -119,9 +132,10 @@ export class ServerConnection implements Http2Endpoint, StreamPolicy {
   }
 
   /**
-   * No new calls, and the end when those under way are over. In two steps, so that calls that are
-   * on their way are served: the first GOAWAY names no last stream, and the ping that goes with it
-   * comes back when the client has read it.
+   * Starts a graceful shutdown: the connection closes when the calls in progress have finished. It
+   * takes two steps, so that calls in flight are still served. The first GOAWAY has the maximum
+   * stream ID and is followed by a ping. Its acknowledgment shows that the client has read the
+   * GOAWAY, and triggers the final one.
    */
   drain(): void {
     if (this.#phase !== 'open') return
@@ -137,7 +151,10 @@ export class ServerConnection implements Http2Endpoint, StreamPolicy {
     )
   }
 
-  /** The client broke the rules: all its calls end now. */
+  /**
+   * Closes the connection because of a violation by the client, which ends all its calls
+   * immediately.
+   */
   fail(code: ErrorCode, debugData = ''): void {
     if (this.isClosed) return
     this.#dispatcher.goaway(this.#lastStreamId, code, debugData)
@@ -152,7 +169,7 @@ export class ServerConnection implements Http2Endpoint, StreamPolicy {
       return
     }
     if (this.#recentResetIds.has(id)) {
-      // No trailers are so, whatever the client knew.
+      // Trailers without END_STREAM are invalid, whether or not the client had seen the reset.
       if (!endsStream)
         this.#streams.scheduler.sendUint32Frame(frameType.reset, id, errorCode.protocol)
       return
@@ -175,7 +192,7 @@ export class ServerConnection implements Http2Endpoint, StreamPolicy {
     if (endsStream) this.#streams.onRemoteEnd(stream)
   }
 
-  /** Why a request is not served. */
+  /** Returns the error code with which to reject a new request, or undefined to accept it. */
   #rejectionCode({ section, isSelfDependent }: HeaderBlock): ErrorCode | undefined {
     if (this.#isRefusing) return errorCode.refusedStream
     if (this.#streams.size >= this.#options.maxConcurrentStreams) return errorCode.refusedStream
@@ -184,7 +201,7 @@ export class ServerConnection implements Http2Endpoint, StreamPolicy {
     return isMalformed ? errorCode.protocol : undefined
   }
 
-  /** It is still looked at, though nobody has to keep to it (RFC 9113 §5.3.2). */
+  /** Priorities are not applied, but the frame is still validated (RFC 9113 §5.3.2). */
   onPriority(id: number, bytes: Buffer, start: number, end: number): void {
     if (id === 0) throw protocolError('PRIORITY on no stream')
     const isSelfDependent = end - start === 5 && (bytes.readUInt32BE(start) & 0x7fff_ffff) === id
@@ -194,7 +211,7 @@ export class ServerConnection implements Http2Endpoint, StreamPolicy {
     if (stream !== undefined) this.#streams.resetForError(stream, code)
     else if (id <= this.#lastStreamId)
       this.#streams.scheduler.sendUint32Frame(frameType.reset, id, code)
-    // A reset must not name a stream that nobody opened.
+    // RST_STREAM must not be sent for an idle stream, so this is a connection error.
     else throw new Http2ConnectionError(code, 'PRIORITY')
   }
 
@@ -211,7 +228,10 @@ export class ServerConnection implements Http2Endpoint, StreamPolicy {
       this.#sendFinalGoaway(errorCode.none)
   }
 
-  /** We open no streams, and the client hangs up when it has its answers. */
+  /**
+   * There is nothing to do: the server opens no streams, and the client closes the connection once
+   * it has its responses.
+   */
   onGoaway(): void {}
 
   onConnectionError(error: Http2ConnectionError): void {
@@ -219,7 +239,10 @@ export class ServerConnection implements Http2Endpoint, StreamPolicy {
     this.fail(error.code)
   }
 
-  /** While calls are refused, clients may have gone on with some before they knew. */
+  /**
+   * While new streams are refused, any ID is allowed, because the client may have opened streams
+   * before it received GOAWAY.
+   */
   wasOpen(id: number): boolean {
     return id <= this.#lastStreamId || this.#isRefusing
   }
@@ -232,7 +255,9 @@ export class ServerConnection implements Http2Endpoint, StreamPolicy {
     this.#streams.scheduler.sendUint32Frame(frameType.reset, id, errorCode.streamClosed)
   }
 
-  /** Our answer is complete, and the client still sends: it need not (RFC 9113 §8.1). */
+  /**
+   * If the response is complete and the client is still sending, ask it to stop (RFC 9113 §8.1).
+   */
   onDataDelivered(stream: Stream): void {
     if (stream.isLocalDone) stream.reset(errorCode.none)
   }
@@ -246,11 +271,11 @@ export class ServerConnection implements Http2Endpoint, StreamPolicy {
   }
 
   /**
-   * Rules that a client breaks count as if it had taken the call back: otherwise handlers could be
-   * started and left without end by who has us reset their streams.
+   * A stream error that the client causes counts as a reset by the client. Otherwise it could start
+   * and abandon handlers without limit by making the server reset their streams.
    */
   onPeerReset(): void {
-    // Calls under way go on; a client with a reason for so many dials again.
+    // Calls in progress continue. A legitimate client with that many resets can reconnect.
     if (!this.#resetLimiter.tryConsume()) this.#sendFinalGoaway(errorCode.enhanceYourCalm)
   }
 
@@ -264,7 +289,10 @@ export class ServerConnection implements Http2Endpoint, StreamPolicy {
     return this.#phase === 'draining' || this.isClosed
   }
 
-  /** Refuses calls from now on, and ends with the last of those that are open. */
+  /**
+   * Sends the final GOAWAY and refuses new streams. The connection closes after the last open
+   * stream.
+   */
   #sendFinalGoaway(code: ErrorCode): void {
     if (this.#isRefusing) return
     this.#phase = 'draining'
@@ -273,7 +301,10 @@ export class ServerConnection implements Http2Endpoint, StreamPolicy {
     if (this.#streams.size === 0) this.#finish()
   }
 
-  /** The last frame was handed over. A client that does not hang up is cut off. */
+  /**
+   * Ends the connection after its last frame has been written. The socket is destroyed if the
+   * client does not close it in time.
+   */
   #finish(lingerPeriods = maxLingerPeriods): void {
     if (this.isClosed) return
     this.#phase = 'over'
@@ -282,11 +313,15 @@ export class ServerConnection implements Http2Endpoint, StreamPolicy {
     this.#transport.end()
     this.#linger(lingerPeriods)
     this.#closeAllStreams()
-    // What comes is dropped; unread, it would have the kernel take back the GOAWAY.
+    // Read and discard further input. Unread input would make the kernel reset the connection and
+    // drop the GOAWAY.
     if (this.#isPaused) this.#transport.resume()
   }
 
-  /** Answers may have been handed over that a slow client takes its time for. */
+  /**
+   * Destroys the transport after `lingerMs`. While a slow client is still reading responses, it
+   * waits up to `periods` times as long.
+   */
   #linger(periods: number): void {
     this.#timer = this.#options.clock.after(lingerMs, () => {
       if (periods > 1 && this.#transport.pendingBytes > 0) this.#linger(periods - 1)
@@ -300,13 +335,13 @@ export class ServerConnection implements Http2Endpoint, StreamPolicy {
   }
 }
 
-/** Tells the answer to this ping from others. */
+/** The payload that distinguishes the shutdown ping from other pings. */
 const goawayPingPayload = Buffer.from('goodbye!', 'latin1')
 
 /**
- * How often a client may do what costs it nothing and the server something: streams that it resets,
- * frames of DATA without data, settings. So many times at once, and so many more for each second
- * that passes: nghttp2's numbers for resets, in use since the floods of 2023.
+ * The token bucket limits for actions that are cheap for the client but costly for the server:
+ * stream resets, empty DATA frames and SETTINGS frames. The burst size and the rate are nghttp2's
+ * limits for resets, introduced after the Rapid Reset attacks of 2023.
  */
 const burstTokens = 1000
 const tokensPerSecond = 33
@@ -321,9 +356,9 @@ class TokenBucket {
     this.#lastRefillAt = clock.now()
   }
 
-  /** False: it was once too often. */
+  /** Consumes one token. Returns false if none is left. */
   tryConsume(): boolean {
-    // Only when all seems used up: the clock costs more than the count.
+    // Refill only when the bucket is empty, because reading the clock costs more than counting.
     if (this.#tokens < 1) {
       const now = this.#clock.now()
       this.#tokens = Math.min(

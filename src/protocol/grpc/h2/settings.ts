@@ -1,4 +1,5 @@
-// settings.ts: the payload of SETTINGS (RFC 9113 §6.5): entries of an id (2 bytes) and a value (4).
+// This module parses and encodes the payload of a SETTINGS frame (RFC 9113 §6.5). Each entry has a
+// 2-byte identifier and a 4-byte value.
 import {
   defaultWindowBytes,
   floodError,
@@ -20,21 +21,25 @@ const settingId = {
 
 const entryBytes = 6
 
-/** HTTP/2 has seven settings, extensions a few more; nobody has a reason to send hundreds. */
+/** HTTP/2 defines seven settings and extensions add a few, so no legitimate peer sends hundreds. */
 const maxEntries = 32
 
-/** What a peer wants of us. */
+/** The settings that the peer has announced. */
 export interface PeerSettings {
   readonly headerTableBytes: number
-  /** The smallest of the frame's sizes, and of the one before it: the table was cut to that. */
+  /**
+   * The smallest table size among the previous value and those in the last frame. The peer's table
+   * was evicted down to this size.
+   */
   readonly minHeaderTableBytes: number
   readonly streamWindowBytes: number
-  /** Of those that we open, at once. */
+  /** The number of streams that we may have open at the same time. */
   readonly maxConcurrentStreams: number
-  /** It takes part in pushing, or would; a server may not. */
+  /** Whether the peer has set SETTINGS_ENABLE_PUSH to 1, which a server must not do. */
   readonly isPushEnabled: boolean
 }
 
+/** The largest value of a setting, which stands for no limit. */
 export const unlimited = 2 ** 32 - 1
 
 export const defaultPeerSettings: PeerSettings = {
@@ -45,7 +50,10 @@ export const defaultPeerSettings: PeerSettings = {
   isPushEnabled: false,
 }
 
-/** The settings as they are after a frame; a later entry overrules an earlier one. */
+/**
+ * Returns the settings that result from applying a SETTINGS payload to `previous`. Later entries
+ * override earlier ones.
+ */
 export function applySettings(
   previous: PeerSettings,
   bytes: Buffer,
@@ -79,8 +87,10 @@ export function applySettings(
         if (value < maxFramePayloadBytes || value > 2 ** 24 - 1) {
           throw protocolError(`MAX_FRAME_SIZE ${value}`)
         }
-        break // larger frames than all take are of no use here
-      default: // unknown, or a list of headers that is far longer than ours: to be ignored
+        break // Frames larger than the default are never sent.
+      // Unknown settings are ignored, as is the header list limit, which our headers stay far
+      // below.
+      default: 
     }
   }
   return {
@@ -92,8 +102,12 @@ export function applySettings(
   }
 }
 
+/** The settings that this endpoint announces. */
 export interface LocalSettings {
-  /** Of those that the peer opens, at once. `unlimited` is not said. */
+  /**
+   * The number of streams that the peer may have open at the same time. The value `unlimited` is
+   * not announced.
+   */
   readonly maxConcurrentStreams: number
   readonly streamWindowBytes: number
   readonly maxHeaderListBytes: number

@@ -1,18 +1,23 @@
-// socket.ts: puts an end of an HTTP/2 connection on a socket, which it then has to itself.
+// This module attaches an HTTP/2 endpoint (`ClientConnection` or `ServerConnection`) to a socket,
+// which the endpoint then uses exclusively.
 import type { ClientSocket } from '../client/dial.js'
 import type { Transport } from './frame-dispatcher.js'
 
-// Taken now: fake timers that a test puts in its place later are to stop the test's code alone.
+// Captured at load time, so that fake timers installed later by a test affect only the test's own
+// code.
 const { setImmediate } = globalThis
 
-/** Either end of a connection. */
+/** The socket events that a client or server endpoint handles. */
 export interface SocketEndpoint {
   receive(chunk: Buffer): void
   onTransportDrain(): void
   onTransportClose(): void
 }
 
-/** `make` gets the way out. */
+/**
+ * Creates an endpoint by calling `createEndpoint` with a transport for `socket`, and forwards the
+ * socket's events to it.
+ */
 export function attachToSocket<Endpoint extends SocketEndpoint>(
   socket: ClientSocket,
   createEndpoint: (transport: Transport) => Endpoint,
@@ -21,7 +26,7 @@ export function attachToSocket<Endpoint extends SocketEndpoint>(
   const endpoint = createEndpoint(new SocketTransport(socket, onDrain))
   socket.on('data', (chunk: Buffer) => endpoint.receive(chunk))
   socket.on('drain', onDrain)
-  socket.on('error', ignore) // whoever has the socket says so; the end is told by close
+  socket.on('error', ignore) // The socket's owner reports errors; the endpoint only needs `close`.
   socket.on('close', () => endpoint.onTransportClose())
   socket.resume()
   return endpoint
@@ -43,15 +48,16 @@ class SocketTransport implements Transport {
   write(chunks: readonly Buffer[]): void {
     const socket = this.#socket
     let writtenBytes = 0
-    // Together: a writev, or one record of TLS.
+    // Corking combines the chunks into one writev call or one TLS record.
     if (chunks.length > 1) socket.cork()
     for (const chunk of chunks) {
       socket.write(chunk)
       writtenBytes += chunk.length
     }
     if (chunks.length > 1) socket.uncork()
-    // What the kernel takes at once is gone without an event, however much it was. Not in this
-    // turn, so that a client which reads as fast as we write leaves some turns to others.
+    // Node emits no `drain` event if the kernel accepts a large write immediately, so signal it
+    // here. Defer that, so that a peer that reads as fast as we write does not starve other
+    // connections.
     const needsDrainEvent =
       writtenBytes >= socket.writableHighWaterMark && socket.writableLength === 0
     if (needsDrainEvent) setImmediate(this.#onDrain)

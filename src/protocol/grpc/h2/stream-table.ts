@@ -1,7 +1,7 @@
-// stream-table.ts: the open streams of a connection, and what comes for each but headers. An error
-// of a stream resets it and leaves the rest alone; what no connection survives is thrown as a
-// ConnectionFault. What the two ends do differently are rules: server-connection.ts has those of
-// the end that takes streams, client-connection.ts those of the end that opens them.
+// `StreamTable` holds the open streams of an HTTP/2 connection, and handles all their incoming
+// frames except the initial headers. A stream error resets only that stream. A connection error is
+// thrown as an `Http2ConnectionError`. `ClientConnection` and `ServerConnection` supply the
+// behavior that differs between the two sides by implementing `StreamPolicy`.
 
 import { SortedIdMap } from '../sorted-id-map.js'
 import { validateTrailers } from './field-section.js'
@@ -24,22 +24,25 @@ import { type HeaderFields, ReceiveWindow, Stream, type StreamHost } from './str
 
 export interface StreamPolicy {
   /**
-   * What comes for a paused stream is held here, and counts against the connection's window: it
-   * bounds all requests of a client together. Answers do not: whoever leaves one unread is not to
-   * hold up the others.
+   * Whether data for a paused stream is buffered in the stream and counts against the connection
+   * window. A server does this to bound the memory of all requests from one client. A client does
+   * not, so that one unread response cannot block the others.
    */
   readonly buffersWhilePaused: boolean
-  /** Whether a stream that is not open may be named: it was open, or the peer may think so. */
+  /**
+   * Returns whether frames may refer to a stream that is not in the table, because it was open
+   * earlier or the peer may believe that it is.
+   */
   wasOpen(id: number): boolean
   onEmptyData(): void
-  /** Data for a stream that was open. */
+  /** Called for a DATA frame on a stream that is already closed. */
   onDataAfterClose(id: number): void
-  /** Content was handed on, and more may come. */
+  /** Called when data has been passed to a stream that the peer has not yet ended. */
   onDataDelivered(stream: Stream): void
   onLocalReset(id: number): void
-  /** The peer reset one, or broke a rule so that we did. */
+  /** Called when the peer resets a stream, or causes a stream error that makes us reset it. */
   onPeerReset(): void
-  /** One is no longer open. */
+  /** Called when a stream has closed. */
   onStreamClosed(): void
 }
 
@@ -52,10 +55,10 @@ export class StreamTable implements StreamHost {
   readonly scheduler: SendScheduler
   readonly #policy: StreamPolicy
   readonly #streams = new SortedIdMap<Stream>()
-  /** Of all streams together. */
+  /** The connection-level receive window, which all streams share. */
   readonly #receiveWindow: ReceiveWindow
   readonly #streamWindowBytes: number
-  /** What the peer takes of a new stream. */
+  /** The peer's SETTINGS_INITIAL_WINDOW_SIZE, which is the send window of a new stream. */
   #initialSendWindowBytes = defaultWindowBytes
 
   constructor(sink: FrameSink, policy: StreamPolicy, options: StreamTableOptions) {
@@ -86,14 +89,14 @@ export class StreamTable implements StreamHost {
     return stream
   }
 
-  /** Nothing of it was sent. */
+  /** Removes a stream on which nothing has been sent. */
   drop(stream: Stream): void {
     this.#streams.remove(stream.id)
   }
 
-  /** The peer's SETTINGS, for streams that are open as well. */
+  /** Applies the peer's SETTINGS_INITIAL_WINDOW_SIZE, which also affects open streams. */
   resizeSendWindows(bytes: number): void {
-    // It may well make their windows negative (RFC 9113 §6.9.2).
+    // This may make their windows negative (RFC 9113 §6.9.2).
     const delta = bytes - this.#initialSendWindowBytes
     this.#initialSendWindowBytes = bytes
     if (delta === 0) return
@@ -104,7 +107,7 @@ export class StreamTable implements StreamHost {
     }
   }
 
-  /** The connection is over. */
+  /** Closes all streams because the connection has ended. */
   closeAll(): void {
     this.scheduler.close()
     const streams = this.#streams.values()
@@ -112,7 +115,10 @@ export class StreamTable implements StreamHost {
     for (const stream of streams) stream.close()
   }
 
-  /** The peer never looked at streams behind `lastId`, and has told us so. */
+  /**
+   * Closes the streams above `lastStreamId` as refused, because the peer's GOAWAY states that it
+   * did not process them.
+   */
   refuseAbove(lastStreamId: number): void {
     for (const stream of this.#streams.values()) {
       if (stream.id > lastStreamId) this.#close(stream, errorCode.refusedStream)
@@ -148,7 +154,7 @@ export class StreamTable implements StreamHost {
     this.#policy.onLocalReset(id)
   }
 
-  /** The peer broke a rule of the stream. */
+  /** Resets a stream because the peer caused a stream error. */
   resetForError(stream: Stream, code: ErrorCode): void {
     stream.reset(code)
     this.#policy.onPeerReset()
@@ -164,7 +170,7 @@ export class StreamTable implements StreamHost {
     const { from, end } = withoutPadding(flags, bytes, payloadStart, payloadEnd)
     const isEnd = (flags & flag.endStream) !== 0
     if (payloadStart === payloadEnd && !isEnd) this.#policy.onEmptyData()
-    // Padding counts, too (RFC 9113 §6.9.1).
+    // Padding also counts against the window (RFC 9113 §6.9.1).
     const size = payloadEnd - payloadStart
     if (!this.#receiveWindow.consume(size)) throw flowControlError('the connection')
     if (!this.#policy.buffersWhilePaused) this.#replenishWindow(size)
@@ -224,7 +230,10 @@ export class StreamTable implements StreamHost {
     this.#closeIfBothEnded(stream)
   }
 
-  /** Undefined: it is closed. That it was never open is a fault. */
+  /**
+   * Returns the open stream with this ID, or undefined if it is closed. Throws a connection error
+   * if it was never opened.
+   */
   #findOpenStream(id: number): Stream | undefined {
     const stream = this.#streams.get(id)
     if (stream === undefined && (id === 0 || (id & 1) === 0 || !this.#policy.wasOpen(id))) {
@@ -246,19 +255,27 @@ export class StreamTable implements StreamHost {
     this.#policy.onStreamClosed()
   }
 
-  /** Bytes that were held, or might have been. */
+  /**
+   * Returns bytes to the connection window if `buffersWhilePaused` is set. Otherwise they were
+   * already returned on arrival.
+   */
   #releaseBuffered(bytes: number): void {
     if (this.#policy.buffersWhilePaused) this.#replenishWindow(bytes)
   }
 
-  /** Of the connection's window. */
+  /**
+   * Returns bytes to the connection window, and sends WINDOW_UPDATE once enough have accumulated.
+   */
   #replenishWindow(bytes: number): void {
     const increment = bytes > 0 ? this.#receiveWindow.release(bytes) : 0
     if (increment > 0) this.scheduler.sendUint32Frame(frameType.windowUpdate, 0, increment)
   }
 }
 
-/** Why data that came end their stream. */
+/**
+ * Accounts for a DATA frame on its stream. Returns the code of the stream error that it causes, if
+ * any.
+ */
 function checkDataFrame(
   stream: Stream,
   { size, contentBytes, isEnd }: { size: number; contentBytes: number; isEnd: boolean },

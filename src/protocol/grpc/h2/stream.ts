@@ -1,8 +1,9 @@
-// stream.ts: one request and its answer, at either end. The connection says what came; what is to
-// go waits here until the outflow finds room for it.
+// `Stream` is one HTTP/2 stream (a request and its response) on either a client or a server. The
+// connection passes incoming data to it, and outgoing data is queued in it until the
+// `SendScheduler` can send it.
 //
-// Either end of a stream ends by itself (isRemoteDone, isLocalDone); when both have, or either
-// side resets it, it is closed and its owner is told, once.
+// Each direction ends independently (`isRemoteDone`, `isLocalDone`). When both have ended, or
+// either side resets the stream, it is closed and its owner is notified exactly once.
 import { Fifo } from '../fifo.js'
 import type { Headers } from './field-section.js'
 import type { ErrorCode } from './frames.js'
@@ -10,60 +11,75 @@ import type { HeaderField } from './literals.js'
 
 export type HeaderFields = readonly HeaderField[]
 
-/** Who reads what the peer sends: a request, or an answer. */
+/** The consumer of what the peer sends: the request on a server, or the response on a client. */
 export interface StreamReader {
-  /** The headers of an answer; those of a request were there before its reader. */
+  /**
+   * Receives the response headers. A server does not need this, because request headers arrive
+   * before the reader is set.
+   */
   onHeaders?(headers: Headers): void
-  /** A view of what was received. */
+  /** Receives data, as a view of the receive buffer. */
   onData(chunk: Buffer): void
-  /** Behind all data, and told at once: a server may still hold some of those. */
+  /**
+   * Receives the trailers as soon as they arrive. On a server, earlier data may still be buffered
+   * at that point.
+   */
   onTrailers?(headers: Headers): void
-  /** It is whole. */
+  /** Called when the peer has ended the stream and all its data has been delivered. */
   onEnd(): void
-  /** All that was written has gone, after a write() that said there was no room. */
+  /** Called when all queued data has been sent, after a `write()` that returned false. */
   onDrain(): void
 }
 
-/** Who is told how the stream fares. */
+/** The object that is notified of a stream's life cycle. */
 export interface StreamOwner {
-  /** What we had to say has left, to its end. */
+  /** Called when all outgoing data, including END_STREAM, has been written. */
   onSent(): void
   onClose(): void
 }
 
-/** The connection, as its streams see it. */
+/** The operations that a stream needs from its connection. */
 export interface StreamHost {
-  /** False: there is no room for all of it at once. */
+  /**
+   * Sends a whole unary response. Returns false, and sends nothing, if it cannot all be sent now.
+   */
   trySendUnaryResponse(stream: Stream, message: Uint8Array): boolean
   sendHeaders(stream: Stream, headers: HeaderFields): void
-  /** The stream has something to send that it had not before. */
+  /** Schedules the data or the end of stream that has just been queued. */
   send(stream: Stream): void
-  /** So many bytes of what came are no longer held. */
+  /**
+   * Reports that `bytes` of received data are no longer buffered, so that the windows can be
+   * replenished.
+   */
   onConsumed(stream: Stream, bytes: number): void
   reset(stream: Stream, code: ErrorCode): void
 }
 
-/** Of an answer of gRPC. */
+/** The headers of a gRPC response. */
 export const grpcResponseHeaders: HeaderFields = [
   [':status', '200'],
   ['content-type', 'application/grpc'],
 ]
 
+/** The trailers of a successful gRPC call. */
 export const okTrailers: HeaderFields = [['grpc-status', '0']]
 
 const noHeaders: Headers = {}
 
 interface StreamOptions {
-  /** Windows. */
+  /** The initial sizes of the send and receive windows. */
   readonly sendWindowBytes: number
   readonly receiveWindowBytes: number
-  /** Nothing is handed on during a pause. Else its reader takes another window at most. */
+  /**
+   * Whether received data is buffered while the stream is paused. Otherwise it is still delivered,
+   * and the reader gets at most one more window.
+   */
   readonly buffersWhilePaused: boolean
 }
 
 export class Stream {
   readonly id: number
-  /** Of the peer; empty before begin(). */
+  /** The peer's headers, which are empty until `receiveHeaders()` is called. */
   headers: Headers = noHeaders
   hasReceivedHeaders = false
   reader: StreamReader | undefined
@@ -71,29 +87,42 @@ export class Stream {
   isRemoteDone = false
   isLocalDone = false
   isClosed = false
-  /** Why it was closed before its end, by whomever; undefined: the connection is gone. */
+  /**
+   * The error code if either side reset the stream. It is undefined if the stream ended normally or
+   * the connection was lost.
+   */
   resetCode: number | undefined
 
-  // For the connection and its outflow alone.
-  /** What the peer takes; negative after it has made its window smaller. */
+  // The following fields are only for the connection and its `SendScheduler`.
+  /**
+   * The number of bytes that the peer currently accepts. It can be negative after the peer reduces
+   * its initial window size.
+   */
   sendWindow: number
   readonly receiveWindow: ReceiveWindow
   queue: Buffer[] | undefined
   queuedBytes = 0
   hasSentHeaders = false
   isEnding = false
-  /** Behind the queue; undefined: the data are the end. */
+  /** The trailers to send after `queue`. If undefined, a DATA frame ends the stream. */
   trailers: HeaderFields | undefined
   needsDrain = false
   readonly #host: StreamHost
-  /** What is left of a content-length; undefined: the peer named none. */
+  /**
+   * The number of bytes still expected according to content-length, or undefined if the peer sent
+   * no such header.
+   */
   #expectedBytes: number | undefined
   #isPaused = false
   readonly #buffersWhilePaused: boolean
-  /** What was handed on although it is paused. */
+  /**
+   * The number of bytes delivered during a pause, which are returned to the window on `resume()`.
+   */
   #unreleasedBytes = 0
   #isEndDelivered = false
-  /** Made for a stream that is paused: most are not. */
+  /**
+   * The data received during a pause. It is created lazily, because most streams are never paused.
+   */
   #pausedData: CoalescingBuffer | undefined
 
   constructor(
@@ -108,7 +137,7 @@ export class Stream {
     this.receiveWindow = new ReceiveWindow(receiveWindowBytes)
   }
 
-  /** Of the connection: the peer's headers are here. */
+  /** Called by the connection when the peer's headers arrive. */
   receiveHeaders(headers: Headers): void {
     this.headers = headers
     this.hasReceivedHeaders = true
@@ -116,7 +145,7 @@ export class Stream {
     if (length !== undefined) this.#expectedBytes = /^\d+$/.test(length) ? Number(length) : -1
   }
 
-  /** Headers, one message and status OK, together where there is room. */
+  /** Sends the response headers, one message and status OK, all at once if flow control allows. */
   reply(message: Uint8Array): void {
     if (!this.#isWritable || this.#host.trySendUnaryResponse(this, message)) return
     const prefix = Buffer.alloc(5)
@@ -125,12 +154,18 @@ export class Stream {
     this.end(okTrailers)
   }
 
-  /** Our headers; without this they are those of an answer of gRPC. */
+  /**
+   * Sends the headers of our request or response. If this is not called, `grpcResponseHeaders` are
+   * sent.
+   */
   sendHeaders(headers: HeaderFields): void {
     if (this.#isWritable && !this.hasSentHeaders) this.#host.sendHeaders(this, headers)
   }
 
-  /** False: not all could go yet; the reader is told when it has. Pieces must not change. */
+  /**
+   * Queues data, which must not be modified afterward. Returns false if some of it could not be
+   * sent yet, in which case the reader's `onDrain()` is called when it has been.
+   */
   write(...chunks: Buffer[]): boolean {
     if (!this.#isWritable) return true
     if (!this.hasSentHeaders) this.sendHeaders(grpcResponseHeaders)
@@ -140,14 +175,17 @@ export class Stream {
     return !this.needsDrain
   }
 
-  /** The piece is the end, and goes as such; the headers went before. */
+  /** Sends a final chunk with END_STREAM. The headers must already have been sent. */
   writeLast(chunk: Buffer): void {
     if (!this.#isWritable) return
     this.#enqueue(chunk)
     this.end(undefined)
   }
 
-  /** Nothing follows but these; where nothing was before, they go with the headers. */
+  /**
+   * Ends the local side of the stream. If no headers have been sent, the trailers are merged with
+   * them into a Trailers-Only response.
+   */
   end(trailers: HeaderFields | undefined): void {
     if (!this.#isWritable) return
     this.isEnding = true
@@ -163,7 +201,9 @@ export class Stream {
     if (!this.isClosed) this.#host.reset(this, code)
   }
 
-  /** The window holds the peer up until resume(). */
+  /**
+   * Stops replenishing the receive window until `resume()`, which applies backpressure to the peer.
+   */
   pause(): void {
     this.#isPaused = true
   }
@@ -181,14 +221,17 @@ export class Stream {
     if (this.isRemoteDone) this.#deliverEnd()
   }
 
-  /** Of the connection: so much content came. False: it is not what content-length says. */
+  /**
+   * Called by the connection to count received content. Returns false if it contradicts the
+   * content-length header.
+   */
   checkContentLength(bytes: number, endsStream: boolean): boolean {
     if (this.#expectedBytes === undefined) return true
     this.#expectedBytes -= bytes
     return endsStream ? this.#expectedBytes === 0 : this.#expectedBytes >= 0
   }
 
-  /** Of the connection: data came. */
+  /** Called by the connection when data arrives. */
   receive(chunk: Buffer): void {
     if (!this.#isPaused) {
       this.#deliver(chunk)
@@ -201,13 +244,16 @@ export class Stream {
     }
   }
 
-  /** Of the connection: nothing more comes. */
+  /** Called by the connection when the peer has ended the stream. */
   receiveEnd(): void {
     this.isRemoteDone = true
     this.#deliverEnd()
   }
 
-  /** Of the connection: over, by whomever. Returns the bytes that nobody will read. */
+  /**
+   * Called by the connection when the stream closes, for any reason. Returns the number of buffered
+   * bytes that were discarded.
+   */
   close(): number {
     this.isClosed = true
     this.queue = undefined
@@ -243,13 +289,13 @@ export class Stream {
 }
 
 /**
- * How much a peer may still send, on a stream or on the whole connection. What was received is
- * given back when it is no longer held, and the peer is told when half a window came together: few
- * frames, and it never has to stop.
+ * The receive window of a stream or connection: how much the peer may still send. Received bytes
+ * are released when they are no longer buffered. A WINDOW_UPDATE is due once half the window has
+ * been released, which needs few frames and does not stall the peer.
  */
 export class ReceiveWindow {
   readonly #size: number
-  /** Invariant: left + what is held + givenBack = size. */
+  /** Invariant: #availableBytes + buffered bytes + #releasedBytes = #size. */
   #availableBytes: number
   #releasedBytes = 0
 
@@ -258,13 +304,13 @@ export class ReceiveWindow {
     this.#availableBytes = size
   }
 
-  /** False: the peer sent more than it may. */
+  /** Deducts received bytes. Returns false if the peer has exceeded the window. */
   consume(bytes: number): boolean {
     this.#availableBytes -= bytes
     return this.#availableBytes >= 0
   }
 
-  /** What to tell the peer that it may send in addition; 0: nothing yet. */
+  /** Releases bytes. Returns the increment to send in a WINDOW_UPDATE, or 0 if none is due yet. */
   release(bytes: number): number {
     this.#releasedBytes += bytes
     if (this.#releasedBytes < this.#size / 2) return 0
@@ -275,23 +321,26 @@ export class ReceiveWindow {
   }
 }
 
-/** Of a block that takes several pieces; the first is smaller, as most streams hold little. */
+/**
+ * The size limit of a block that collects several chunks. The first block is smaller, because most
+ * streams buffer little.
+ */
 const maxBlockBytes = 16 * 1024
 
 const firstBlockBytes = 256
 
 /**
- * What came for a stream that nobody reads at the moment. A peer may send its window in pieces of
- * one byte, and each may be a view of all that the socket gave at once: they are copied together,
- * so that what is held takes the memory that the window says, and not more.
+ * Buffers the data of a paused stream. A peer may fill its window one byte at a time, and each
+ * chunk may be a view that retains a whole socket buffer. The chunks are therefore copied into
+ * compact blocks, so that the window really bounds the memory use.
  */
 export class CoalescingBuffer {
   readonly #fullBlocks = new Fifo<Buffer>()
-  /** Behind the full ones: the block that is being filled, so far. */
+  /** The block that is being filled, which follows `#fullBlocks`. */
   #currentBlock: Buffer | undefined
   #filledBytes = 0
   sizeBytes = 0
-  /** Of the next block. */
+  /** The size of the next block to allocate. */
   #nextBlockBytes = firstBlockBytes
 
   push(chunk: Buffer): void {
@@ -305,7 +354,7 @@ export class CoalescingBuffer {
     }
   }
 
-  /** The oldest of it, which is the taker's from now on. */
+  /** Removes and returns the oldest block, which then belongs to the caller. */
   shift(): Buffer | undefined {
     if (this.#fullBlocks.length === 0) this.#finishBlock()
     const block = this.#fullBlocks.shift()

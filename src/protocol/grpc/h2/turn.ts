@@ -1,6 +1,7 @@
-// turn.ts: calls back when this turn of the event loop is over, so that all it has to send goes in
-// one write. The single executable has turn-bun.ts in the place of this file
-// (packaging/binary.mjs).
+// `afterTurn()` runs a callback at the end of the current turn of the event loop, so that all
+// frames from that turn are sent in one write. The build of the single executable replaces this
+// module with a version for Bun.
 
-// Taken now: fake timers that a test puts in its place later are to stop the test's code alone.
+// Captured at load time, so that fake timers installed later by a test affect only the test's own
+// code.
 export const { nextTick: afterTurn } = process

@@ -1,12 +1,19 @@
-// connection-room.ts: how many connections a process takes, over all its ports. Each needs a file
-// descriptor, and so do the next segment of the log and the next checkpoint: a server that gives
-// all of them to its clients ends. So some are kept back, and connections beyond are refused.
+// `ConnectionLimiter` limits the number of connections that a process accepts across all its ports.
+// Each connection needs a file descriptor, and so do the next log segment and the next checkpoint.
+// A server would fail if clients used up all descriptors, so some are reserved and excess
+// connections are rejected.
 import { readFileSync } from 'node:fs'
 import type { Socket } from 'node:net'
 
-/** As etcd, which does not start with fewer; here the clients get at least some. */
+/**
+ * The number of descriptors that clients cannot use. It is the same as in etcd, which does not
+ * start with fewer; here `maxReservedFraction` always leaves some for clients.
+ */
 const reservedFromClients = 150
-/** Other members get through when clients do not: that keeps the cluster going. */
+/**
+ * The smaller reserve that applies to other cluster members. They can still connect when clients
+ * cannot, which keeps the cluster running.
+ */
 const reservedFromMembers = 75
 const maxReservedFraction = 0.6
 
@@ -15,12 +22,18 @@ export class ConnectionLimiter {
   #maxOpenFiles: number | undefined
   #openCount = 0
 
-  /** `filesMax`: what the process may have open; looked up with the first connection. */
+  /**
+   * `getMaxOpenFiles` returns the process's limit on open files. It is called once, for the first
+   * connection.
+   */
   constructor(getMaxOpenFiles = () => readOpenFileLimit() ?? Number.POSITIVE_INFINITY) {
     this.#getMaxOpenFiles = getMaxOpenFiles
   }
 
-  /** False: there is no room for this connection. Else it counts until it is closed. */
+  /**
+   * Counts `socket` against the limit until it closes. Returns false, without counting it, if the
+   * limit has been reached.
+   */
   tryAdmit(socket: Socket, { isMember = false } = {}): boolean {
     this.#maxOpenFiles ??= this.#getMaxOpenFiles()
     const reserved = isMember ? reservedFromMembers : reservedFromClients
@@ -35,10 +48,13 @@ export class ConnectionLimiter {
   }
 }
 
-/** Of this process. */
+/** The limiter that all listeners of this process share. */
 export const connectionLimiter = new ConnectionLimiter()
 
-/** How many files and connections this process may have open; undefined if nobody says. */
+/**
+ * Returns the number of files and sockets that this process may have open, or undefined if the
+ * limit is unknown.
+ */
 export function readOpenFileLimit(): number | undefined {
   try {
     const limits = readFileSync('/proc/self/limits', 'utf8')

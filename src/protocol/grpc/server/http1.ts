@@ -1,5 +1,5 @@
-// http1.ts: HTTP/1.1 on connections that a listener has accepted, and a port that serves nothing
-// else.
+// This module serves HTTP/1.1 on connections that a `Listener` has accepted. `listenHttp()` opens a
+// port that serves only HTTP/1.1.
 import {
   createServer,
   type IncomingMessage,
@@ -10,23 +10,25 @@ import {
 import type { Duplex } from 'node:stream'
 import { Listener, type ListenerOptions, type ListenTarget } from './listener.js'
 
-// Taken now: fake timers that a test puts in its place later are to stop the test's code alone.
+// Captured at load time, so that fake timers installed later by a test affect only the test's own
+// code.
 const { setImmediate } = globalThis
 
 interface Http1Options extends ServerOptions<typeof IncomingMessage> {
-  /** Whether it took the connection over. */
+  /** Handles a request with an Upgrade header, and returns whether it took over the connection. */
   readonly onUpgrade?: UpgradeHandler | undefined
-  /** What came is not HTTP; the connection is to be ended. */
+  /** Called when the client sends invalid HTTP. The callback must close the connection. */
   readonly onClientError?: (error: Error, socket: Duplex) => void
 }
 
+/** An HTTP/1.1 server for sockets that were accepted elsewhere. */
 export class Http1Server {
   readonly #server: Server
   #isDraining = false
 
   constructor({ onUpgrade, onClientError, ...options }: Http1Options, onRequest: RequestListener) {
     this.#server = createServer(options, (request, response) => {
-      // Kept-alive connections fall idle after their answer and must not hold up a stop.
+      // A keep-alive connection becomes idle after its response, and must not delay shutdown.
       response.once('close', () => {
         if (this.#isDraining) setImmediate(() => this.#server.closeIdleConnections())
       })
@@ -39,7 +41,8 @@ export class Http1Server {
       )
     }
     if (onClientError !== undefined) this.#server.on('clientError', onClientError)
-    // It never listens itself, but only this starts its watch over idle and slow connections.
+    // This server never listens, but Node starts its checks for idle and slow connections only on
+    // this event.
     this.#server.emit('listening')
   }
 
@@ -47,7 +50,7 @@ export class Http1Server {
     this.#server.emit('connection', socket)
   }
 
-  /** Closes each connection when nothing is under way on it. */
+  /** Closes each connection as soon as it has no request in progress. */
   drain(): void {
     this.#isDraining = true
     this.#server.close()
@@ -55,11 +58,10 @@ export class Http1Server {
 }
 
 /**
- * A client asks by the header Upgrade for a protocol that is not spoken here, as curl does for
- * HTTP/2. It is to get the answer to its request, as if it had not asked; but Node has by then
- * taken its connection away from HTTP. So the head of the request is written again without that
- * header, and the connection begins anew with it. What to put back in front of the connection.
- * `head` is what came behind the request's head.
+ * Serializes a request again without its Upgrade header, followed by `head`, the bytes that came
+ * after the headers. A client that requests an unsupported upgrade, as curl does for HTTP/2, should
+ * get a normal response, but Node has already detached the socket from its HTTP parser. The caller
+ * therefore pushes the result back onto the socket and serves it as a new connection.
  */
 function serializeWithoutUpgrade(
   { method = 'GET', url = '/', httpVersion, rawHeaders }: IncomingMessage,
@@ -73,9 +75,13 @@ function serializeWithoutUpgrade(
   return Buffer.concat([Buffer.from(`${lines.join('\r\n')}\r\n\r\n`, 'latin1'), head])
 }
 
+/** Handles a request with an Upgrade header, and returns whether it took over the connection. */
 export type UpgradeHandler = (request: IncomingMessage, socket: Duplex, head: Buffer) => boolean
 
-/** For the event `upgrade`: what `take` does not want begins again. */
+/**
+ * Returns a listener for the `upgrade` event. A request that `onUpgrade` declines is served again
+ * as an ordinary request.
+ */
 const upgradeOrFallBack =
   (onUpgrade: UpgradeHandler, serveAgain: (socket: Duplex) => void) =>
   (request: IncomingMessage, socket: Duplex, head: Buffer): void => {
@@ -85,13 +91,16 @@ const upgradeOrFallBack =
   }
 
 export interface HttpListener {
-  /** The one taken; 0 for a unix socket. */
+  /** The bound port, or 0 for a Unix socket. */
   readonly port: number
-  /** Breaks every connection; clients may come again at once. */
+  /** Destroys all connections. The port stays open, so clients can reconnect immediately. */
   destroyConnections(): void
-  /** Neither the port nor a connection keeps the process alive from now on. */
+  /** Stops the port and its connections from keeping the process alive. */
   unref(): void
-  /** Lets answers under way go out for `graceMs`, then cuts them. */
+  /**
+   * Stops listening, gives responses in progress `graceMs` to finish, and then destroys their
+   * connections.
+   */
   close(graceMs: number): Promise<void>
 }
 
@@ -100,7 +109,7 @@ export interface HttpListenerOptions extends Omit<ListenerOptions, 'onHttp1' | '
   readonly onRequest: RequestListener
 }
 
-/** A port that serves HTTP/1.1 and nothing else. */
+/** Opens a port that serves only HTTP/1.1. */
 export async function listenHttp(
   address: ListenTarget,
   { http1 = {}, onRequest, ...options }: HttpListenerOptions,

@@ -1,7 +1,7 @@
-// listener.ts: accepts connections on one address and sorts them by what the client speaks. Under
-// TLS the handshake (ALPN) decides; in plain text, and for TLS clients that negotiate nothing, the
-// first bytes do. They also tell TLS from plain text where both may come to one port. What speaks
-// neither HTTP is logged and closed.
+// `Listener` accepts connections on one address and dispatches them by protocol. With TLS, the
+// protocol is negotiated by ALPN. For plaintext connections, and for TLS clients without ALPN, it
+// is detected from the first bytes. Those bytes also distinguish TLS from plaintext on a port that
+// allows both. A connection that uses neither HTTP/1.1 nor HTTP/2 is logged and closed.
 
 import { stat, unlink } from 'node:fs/promises'
 import net, { connect, type Server } from 'node:net'
@@ -13,25 +13,29 @@ import { connectionPreface } from '../h2/frame-splitter.js'
 import { cacheRemoteAddress, rejectionLogFields, TlsAcceptor } from '../tls/tls-acceptor.js'
 import { type ConnectionLimiter, connectionLimiter } from './connection-limiter.js'
 
-/** A client that says nothing, or not enough, is not kept unsorted for longer than this. */
+/** How long a client may take to send enough bytes to identify its protocol. */
 const detectionTimeoutMs = 120_000
 
+/** An address to listen on, with its TLS settings. */
 export type ListenTarget = Address & {
   readonly tls?: ServerTls
-  /** Clients without TLS may come, too. */
+  /** Whether a TLS port also accepts plaintext connections. */
   readonly allowsPlaintext?: boolean
 }
 
 export interface ListenerOptions {
   readonly clock: Clock
   readonly log: Log
-  /** Of accepted connections. Default: small writes go out at once. */
+  /** The options for accepted sockets. By default, `noDelay` is on. */
   readonly socket?: net.ServerOpts
-  /** Other members come here, and find room when clients do not. */
+  /**
+   * Whether this port serves other cluster members, which can still connect when the limit for
+   * clients has been reached.
+   */
   readonly isForMembers?: boolean
-  /** Default: that of the process. */
+  /** The connection limiter. The default is the process-wide one. */
   readonly limiter?: ConnectionLimiter
-  /** Absent: HTTP/2 is not spoken here. */
+  /** Receives an HTTP/2 connection. If it is absent, the port does not serve HTTP/2. */
   onHttp2?(socket: net.Socket): void
   onHttp1(socket: net.Socket): void
 }
@@ -54,7 +58,8 @@ export class Listener {
     this.#options = options
     this.#tlsAcceptor = tlsSettings && this.#newTlsAcceptor(tlsSettings)
     this.#allowsPlaintext = allowsPlaintext
-    // What waits for a certificate is not read before: its end would be taken for the connection's.
+    // Do not read from a socket while its certificate is being loaded, because reading an early EOF
+    // would close the connection.
     const pauseOnConnect = tlsSettings !== undefined && !allowsPlaintext
     const serverOptions = { noDelay: true, pauseOnConnect, ...options.socket }
     this.#server = net.createServer(serverOptions, (socket) => {
@@ -65,14 +70,14 @@ export class Listener {
     })
   }
 
-  /** The port taken; 0 for a unix socket. */
+  /** Starts listening. Returns the bound port, or 0 for a Unix socket. */
   async open(listenAddress: ListenTarget): Promise<number> {
     const port = await openPort(this.#server, listenAddress)
     this.#server.on('error', (error) => this.#logDebug('cannot accept a connection', error))
     return port
   }
 
-  /** Takes no new connections; those that said nothing yet are closed. */
+  /** Stops accepting connections, and closes those whose protocol is not yet known. */
   stop(): void {
     this.#server.close()
     for (const socket of this.#undetectedSockets) socket.destroy()
@@ -82,14 +87,14 @@ export class Listener {
     return this.#sockets.size
   }
 
-  /** Neither the port nor a connection keeps the process alive from now on. */
+  /** Stops the port and its connections from keeping the process alive. */
   unref(): void {
     this.#isUnref = true
     this.#server.unref()
     for (const socket of this.#sockets) socket.unref()
   }
 
-  /** Resolves when every connection is closed. */
+  /** Resolves when every connection has closed. */
   allClosed(): Promise<void> {
     if (this.#sockets.size === 0) return Promise.resolve()
     return new Promise((resolve) => {
@@ -113,7 +118,10 @@ export class Listener {
     })
   }
 
-  /** Says once why it refuses, until there is room again. */
+  /**
+   * Checks the connection limit, and destroys the socket if it is exceeded. The warning is logged
+   * only once until a connection is admitted again.
+   */
   #admit(socket: net.Socket): boolean {
     const { limiter = connectionLimiter, isForMembers: isMember = false, log } = this.#options
     if (limiter.tryAdmit(socket, { isMember })) {
@@ -137,7 +145,7 @@ export class Listener {
     })
   }
 
-  /** Reads until it is known who is to have the connection, and hands it over unread. */
+  /** Reads until the protocol is known, then pushes the bytes back and dispatches the socket. */
   #detectAndDispatch(socket: net.Socket): void {
     this.#undetectedSockets.add(socket)
     socket.on('error', ignore)
@@ -153,7 +161,8 @@ export class Listener {
     }
     const tryDetect = (isTimedOut = false) => {
       const protocol = detectProtocol(buffered)
-      // Who begins to greet in HTTP/2 has no more time to say so than others.
+      // Wait for the whole HTTP/2 preface, so that the timeout also applies to a client that sends
+      // only part of it.
       if (
         protocol !== undefined &&
         (protocol !== 'http2' || buffered.length >= connectionPreface.length)
@@ -201,7 +210,10 @@ export class Listener {
   }
 }
 
-/** A client that half-closed before it said what it speaks will not say more. */
+/**
+ * Destroys the socket if the client half-closes it before its protocol is known, because no more
+ * data can arrive.
+ */
 function destroyOnEnd(socket: net.Socket): void {
   if (socket.readableEnded) socket.destroy()
   else socket.once('end', () => socket.destroy())
@@ -212,10 +224,9 @@ function ignore(): void {}
 type Protocol = 'http2' | 'http1' | 'tls' | 'unknown'
 
 /**
- * Tells from the first bytes of a connection what the client speaks. HTTP/2 opens with a fixed
- * preface (PRI * HTTP/2.0 ...), HTTP/1.1 with a method in capitals, TLS with a handshake record
- * (0x16 0x03); PRI is no method of HTTP/1.1. Undefined: more bytes are needed. Three are always
- * enough.
+ * Detects the protocol from the first bytes of a connection. HTTP/2 starts with a fixed preface
+ * (PRI * HTTP/2.0 ...), HTTP/1.1 with an uppercase method other than PRI, and TLS with a handshake
+ * record (0x16 0x03). Returns undefined if more bytes are needed; three are always enough.
  */
 export function detectProtocol(bytes: Uint8Array): Protocol | undefined {
   const [first, second, third] = bytes
@@ -232,7 +243,10 @@ function isUppercase(byte: number): boolean {
   return byte >= 0x41 && byte <= 0x5a
 }
 
-/** @returns the port taken; 0 for a unix socket. @throws what the system has against it */
+/**
+ * Makes `server` listen, replacing a stale Unix socket file if necessary. Returns the bound port,
+ * or 0 for a Unix socket. Throws the system error if binding fails.
+ */
 export async function openPort(server: Server, listenAddress: Address): Promise<number> {
   try {
     return await listen(server, listenAddress)
@@ -260,7 +274,10 @@ function listen(server: Server, listenAddress: Address): Promise<number> {
   })
 }
 
-/** A killed server leaves the file of its socket behind; nobody answers there. */
+/**
+ * Returns whether `path` is a socket file on which nothing listens, such as a killed server leaves
+ * behind.
+ */
 async function isStaleSocket(path: string): Promise<boolean> {
   if (!(await stat(path)).isSocket()) return false
   return new Promise((resolve) => {

@@ -1,6 +1,6 @@
-// server-call.ts: what every call has on the server, whatever its kind: metadata, a deadline, a
-// signal, and exactly one status at the end. Made for many small calls: what a handler may never
-// ask for (the signal) is made when it asks.
+// `IncomingCall` holds the server-side state that unary and streaming calls have in common:
+// metadata, a deadline, an abort signal and exactly one final status. It is optimized for many
+// small calls, so the signal, which a handler may never use, is created lazily.
 import type { Clock, Timer } from '../../../platform/clock.js'
 import type { Log } from '../../../platform/log.js'
 import type { HeaderField } from '../h2/literals.js'
@@ -9,20 +9,25 @@ import { type Metadata, parseTimeout, percentEncode } from '../header-fields.js'
 import { isStatusCode, RpcError, Status } from '../status.js'
 import { largeResponseBytes, type Peer, type ServerSession } from './server-session.js'
 
+/** A call as its handler sees it. */
 export interface ServerCall {
   readonly path: string
   readonly metadata: Metadata
-  /** Aborted: the client cancelled, the deadline passed, the connection broke, the server stops. */
+  /**
+   * Aborted when the client cancels, the deadline passes, the connection breaks or the server
+   * stops.
+   */
   readonly signal: AbortSignal
   readonly peer: Peer
   /**
-   * Waits until the client has room for an answer of so many bytes, which it then has to get.
-   * Undefined: it has, or the answer is too small to matter. Fails when too many wait.
+   * Reserves `bytes` of the connection's budget for unread responses, after which the handler must
+   * send that response. The promise resolves when the budget is available, and rejects if too many
+   * calls are waiting. Returns undefined if the response is too small to need a reservation.
    */
   reserveResponse?(bytes: number): Promise<void> | undefined
 }
 
-/** The module gzip.ts, which is loaded when it is needed. */
+/** The exports of the gzip module, which is loaded lazily. */
 export type GzipModule = typeof import('../gzip.js')
 
 interface ServerCallDeps {
@@ -31,7 +36,10 @@ interface ServerCallDeps {
   readonly receiveMaxBytes: number
 }
 
-/** No timer can be set for longer: 24 days. A client that gives more ends the call itself. */
+/**
+ * The longest delay that a timer supports, 24 days. A longer deadline is left to the client to
+ * enforce.
+ */
 const maxTimerMs = 2 ** 31 - 1
 
 export class IncomingCall implements ServerCall {
@@ -45,12 +53,12 @@ export class IncomingCall implements ServerCall {
   #abortReason: RpcError | undefined
   #timer: Timer | undefined
   #onAbort: ((reason: RpcError) => void) | undefined
-  /** What its answer adds to the unread bytes of its session. */
+  /** The bytes that this call's response adds to the session's count of unread bytes. */
   #unreadBytes = 0
-  /** Called when the stream is closed. */
+  /** The callbacks to run when the stream closes. */
   #closeCallbacks: (() => void)[] | undefined
   isDone = false
-  /** For a client that compresses: how it is read and answered. */
+  /** The gzip functions for requests and responses, set if the client uses compression. */
   gzip: GzipModule | undefined
 
   constructor(stream: Stream, session: ServerSession, deps: ServerCallDeps) {
@@ -79,13 +87,16 @@ export class IncomingCall implements ServerCall {
     return this.metadata['grpc-encoding']
   }
 
-  /** One listener, told once when the signal aborts; costs less than the signal. */
+  /**
+   * Sets the single listener that is called once when the call is aborted. This is cheaper than
+   * using `signal`.
+   */
   onAbort(listener: (reason: RpcError) => void): void {
     this.#onAbort = listener
     if (this.#abortReason !== undefined) listener(this.#abortReason)
   }
 
-  /** The only message of a unary answer, and status OK. */
+  /** Sends the response message of a unary call, followed by status OK. */
   reply(message: Uint8Array): void {
     if (this.gzip !== undefined) {
       void this.#replyCompressed(this.gzip, message)
@@ -131,7 +142,7 @@ export class IncomingCall implements ServerCall {
       }
       const reservation = { bytes, grant }
       if (this.#session.reserve(reservation)) {
-        // Nobody is left to read it: it must not be made when its turn comes.
+        // If the stream closes first, cancel the reservation, so that the response is never built.
         this.#closeCallbacks ??= []
         this.#closeCallbacks.push(() => this.#session.cancelReservation(reservation) && cancel())
         return
@@ -140,14 +151,14 @@ export class IncomingCall implements ServerCall {
     })
   }
 
-  /** Ends the call of a client that leaves all its answers unread. */
+  /** Ends the call and returns true if the client has left too many responses unread. */
   rejectIfOverBudget(): boolean {
     if (!this.#session.isOverBudget) return false
     this.end(tooMuchUnreadError())
     return true
   }
 
-  /** Of the stream: the answer was sent to its end. */
+  /** Called when the stream has sent the whole response. */
   onSent(): void {
     if (this.#unreadBytes >= largeResponseBytes) this.#releaseUnread()
   }
@@ -158,14 +169,17 @@ export class IncomingCall implements ServerCall {
     if (bytes > 0) this.#session.release(bytes)
   }
 
-  /** Some of the call's messages, framed. False: the client takes no more now; wait for drain. */
+  /**
+   * Sends one or more framed messages. Returns false if the caller should wait for `onDrain` before
+   * sending more.
+   */
   send(framed: Buffer): boolean {
     this.#session.resetPingStrikes()
     if (this.gzip !== undefined) this.stream.sendHeaders(gzipResponseHeaders)
     return this.stream.write(framed)
   }
 
-  /** The status. What the client still sends is dropped. */
+  /** Sends the final status. Any further data from the client is discarded. */
   end(error: RpcError | undefined): void {
     if (!this.#markDone()) return
     const { stream } = this
@@ -174,7 +188,7 @@ export class IncomingCall implements ServerCall {
     stream.resume()
   }
 
-  /** Ends the call with whatever a handler threw. */
+  /** Ends the call with the status for a value that its handler threw. */
   fail(thrown: unknown): void {
     if (this.isDone) return
     const error = toRpcError(thrown)
@@ -184,7 +198,10 @@ export class IncomingCall implements ServerCall {
     this.end(error)
   }
 
-  /** Claims the right to send the status; false if the call is over already. */
+  /**
+   * Marks the call as done, and returns whether the caller should send the status. Returns false if
+   * the call was already done or its stream is closed.
+   */
   #markDone(): boolean {
     if (this.isDone) return false
     this.isDone = true
@@ -206,7 +223,7 @@ export class IncomingCall implements ServerCall {
     })
   }
 
-  /** Of the stream: it is closed, by whomever. */
+  /** Called when the stream closes, for whatever reason. */
   onClose(): void {
     this.#session.onCallEnd()
     this.#releaseUnread()
@@ -217,7 +234,7 @@ export class IncomingCall implements ServerCall {
     this.abort(new RpcError(Status.canceled, 'context canceled'))
   }
 
-  /** Tells the handler that nobody wants its answer. */
+  /** Notifies the handler that its response is no longer needed. */
   abort(reason: RpcError): void {
     if (this.#abortReason !== undefined) return
     this.#abortReason = reason
@@ -228,7 +245,7 @@ export class IncomingCall implements ServerCall {
 
 const gzipResponseHeaders: HeaderFields = [...grpcResponseHeaders, ['grpc-encoding', 'gzip']]
 
-/** For a client that goes on to ask without reading. */
+/** Returns the error for a client that keeps sending requests without reading the responses. */
 function tooMuchUnreadError(): RpcError {
   const details = 'too many calls wait for earlier answers to be read'
   return new RpcError(Status.resourceExhausted, details)
@@ -241,7 +258,7 @@ function errorTrailers(error: RpcError): HeaderField[] {
   ]
 }
 
-/** The status that a call ends with when its handler threw this. */
+/** Converts a value that a handler threw to the status of its call. */
 export function toRpcError(thrown: unknown): RpcError {
   if (thrown instanceof RpcError) return thrown
   if (typeof thrown !== 'object' || thrown === null) {

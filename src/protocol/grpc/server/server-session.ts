@@ -1,7 +1,7 @@
-// server-session.ts: one HTTP/2 connection of a client, seen from the server: who the client is,
-// whether it is still there, and whether it minds its manners about pings. The rule is grpc-go's:
-// a ping sooner than allowed is a strike, more than two strikes end the connection, and anything
-// that the server sends in between wipes them out.
+// `ServerSession` is the server's side of one client connection. It identifies the client, detects
+// a dead connection, limits the memory held by unread responses, and enforces the ping policy of
+// grpc-go: a ping that comes too soon is a strike, more than two strikes close the connection, and
+// any headers or data that the server sends reset the count.
 import type net from 'node:net'
 import tls from 'node:tls'
 import type { Clock, Timer } from '../../../platform/clock.js'
@@ -15,47 +15,68 @@ import { KeepAlive } from '../keepalive.js'
 
 const maxPingStrikes = 2
 
-// Taken now: fake timers that a test puts in its place later are to stop the test's code alone.
+// Captured at load time, so that fake timers installed later by a test affect only the test's own
+// code.
 const { setImmediate } = globalThis
 
 /**
- * Bytes of answers that a client has asked for and not read yet. Above this its further large
- * answers are not made before it has read: each may be all there is, and would be kept in memory
- * for who never reads. Some of the largest fit, so that only such a client gets there.
+ * The budget for responses that a client has requested but not yet read. Above it, further large
+ * responses are not built until the client catches up, because each could hold the entire data set
+ * in memory. Several of the largest responses fit, so only a client that does not read reaches the
+ * limit.
  */
 const defaultMaxUnreadBytes = 256 * 1024 * 1024
 
-/** A larger answer counts as unread until it has left, a smaller one until its stream is closed. */
+/**
+ * A response of at least this size counts as unread until it has been sent. A smaller one counts
+ * until its stream closes.
+ */
 export const largeResponseBytes = 64 * 1024
 
-/** Calls that wait for that; more are refused. */
+/** The limit on calls that wait for the response budget. Further calls are rejected. */
 const maxPendingReservations = 1_000
 
-/** With nothing under way a ping is fine only this long after the last. */
+/** The minimum interval between pings on a connection without calls. */
 const idlePingIntervalMs = 2 * 60 * 60 * 1000
 
-/** The answer to a ping, some window updates, and what TLS adds; more than that is an answer. */
+/**
+ * An upper bound for a ping acknowledgment, a few window updates and TLS overhead. If more was
+ * written, it included response data.
+ */
 const maxControlBytes = 256
 
-/** Per call: more than the largest request that is accepted in practice would need to fly. */
+/**
+ * The receive window of each call. It is more than the largest request accepted in practice needs
+ * to have in flight.
+ */
 const streamWindowBytes = 1024 * 1024
 
-/** For all calls of a connection together; each call has its own, smaller window. */
+/**
+ * The receive window that all calls of a connection share. Each call also has its own, smaller
+ * window.
+ */
 const sessionWindowBytes = 8 * 1024 * 1024
 
-/** Of a request, as HTTP/2 counts: 32 bytes a field beside the text. node:http2 allows as much. */
+/**
+ * The limit on a request's header list, counting 32 bytes of overhead per field as HTTP/2 does.
+ * `node:http2` has the same limit.
+ */
 const maxHeaderListBytes = 64 * 1024
 
+/** The server's keepalive settings, and its policy for pings from clients. */
 export interface ServerKeepalive {
-  /** Client pings closer together than this are bad manners; three are a reason to part. */
+  /** The minimum interval between a client's pings. Three violations close the connection. */
   readonly minTimeMs: number
-  /** Whether a client without calls under way may ping. */
+  /** Whether a client may ping while it has no calls in progress. */
   readonly permitWithoutStream: boolean
-  /** Silence after which the server probes; 0 is never. */
+  /** How long the connection may receive nothing before the server pings. 0 disables pings. */
   readonly timeMs: number
   readonly timeoutMs: number
 }
 
+/**
+ * The client of a connection: its address and the common name of its verified certificate, if any.
+ */
 export interface Peer {
   readonly address: string
   readonly commonName?: string
@@ -65,13 +86,16 @@ export interface ServerSessionOptions {
   readonly clock: Clock
   readonly log: Log
   readonly keepalive: ServerKeepalive
-  /** How much of its answers a client may leave unread before its calls wait. Default: 256 MiB. */
+  /**
+   * How many response bytes a client may leave unread before its calls have to wait. The default is
+   * 256 MiB.
+   */
   readonly unreadMaxBytes?: number
-  /** Per connection. Default: no limit. */
+  /** The limit on concurrent streams per connection. By default there is none. */
   readonly maxConcurrentStreams?: number
 }
 
-/** Who is told of what happens. */
+/** Receives the events of a `ServerSession`. */
 interface ServerSessionListener {
   onStream(stream: Stream, session: ServerSession): void
   onClose(session: ServerSession): void
@@ -88,11 +112,13 @@ export class ServerSession {
   readonly #connection: ServerConnection
   readonly #options: ServerSessionOptions
   readonly #keepAlive: KeepAlive
-  /** Streams that are open, whether their request is here or not. */
+  /** The number of calls with an open stream, whether or not their request has arrived. */
   callCount = 0
   #pingStrikes = 0
   #unreadBytes = 0
-  /** Of these the answers that never wait for room. */
+  /**
+   * The part of `#unreadBytes` that belongs to small responses, which never wait for the budget.
+   */
   #smallUnreadBytes = 0
   readonly #pendingReservations: ResponseReservation[] = []
   readonly #writeWatchdog: WriteWatchdog
@@ -103,7 +129,7 @@ export class ServerSession {
   constructor(socket: net.Socket, options: ServerSessionOptions, listener: ServerSessionListener) {
     this.#options = options
     this.socket = socket
-    // What waits in this process has not left yet.
+    // Bytes that are still buffered in this process do not count as written.
     this.#bytesWritten = () => socket.bytesWritten - socket.writableLength
     this.peer = identifyPeer(socket)
     const connectionOptions = {
@@ -156,8 +182,8 @@ export class ServerSession {
   }
 
   /**
-   * Takes room for an answer: at once, or when the client has read enough of earlier ones, which
-   * its `make` is called for. False: too many wait already.
+   * Reserves budget for a response, and calls its `grant` either now or when the client has read
+   * enough earlier responses. Returns false if too many reservations are already pending.
    */
   reserve(reservation: ResponseReservation): boolean {
     if (this.#pendingReservations.length >= maxPendingReservations) return false
@@ -166,30 +192,33 @@ export class ServerSession {
     return true
   }
 
-  /** False: it waits no more, so it has its room. */
+  /** Cancels a pending reservation. Returns false if it has already been granted. */
   cancelReservation(reservation: ResponseReservation): boolean {
     const index = this.#pendingReservations.indexOf(reservation)
     if (index >= 0) this.#pendingReservations.splice(index, 1)
     return index >= 0
   }
 
-  /** For an answer that is there already: it counts, and does not wait. */
+  /** Counts a response that has already been built against the budget, without waiting. */
   countUnread(bytes: number): void {
     this.#unreadBytes += bytes
     if (bytes < largeResponseBytes) this.#smallUnreadBytes += bytes
   }
 
-  /** It has asked for so much in small, and reads none of it, that it is to have no more. */
+  /**
+   * Whether small unread responses alone exceed the budget, in which case further calls are
+   * rejected.
+   */
   get isOverBudget(): boolean {
     return this.#smallUnreadBytes > this.#maxUnreadBytes
   }
 
-  /** It has left, or never will. */
+  /** Releases the budget of a response that has been sent or discarded. */
   release(bytes: number): void {
     this.#unreadBytes -= bytes
     if (bytes < largeResponseBytes) this.#smallUnreadBytes -= bytes
-    // Not in this turn: when a client goes, its calls end one after the other, and none of those
-    // that still wait is to be made for it.
+    // Defer this. When a client disconnects, its calls close one after another, and the responses
+    // that are still pending must not be built in between.
     if (this.#pendingReservations.length > 0) setImmediate(() => this.#grantReservations())
   }
 
@@ -197,7 +226,10 @@ export class ServerSession {
     return this.#options.unreadMaxBytes ?? defaultMaxUnreadBytes
   }
 
-  /** In the order in which they came. One always fits, however large. */
+  /**
+   * Grants pending reservations in order. If nothing is unread, the first is granted regardless of
+   * its size.
+   */
   #grantReservations(): void {
     const maxBytes = this.#maxUnreadBytes
     for (;;) {
@@ -210,13 +242,16 @@ export class ServerSession {
     }
   }
 
-  /** Headers or data go out: the client had a reason to listen. */
+  /**
+   * Resets the ping strikes. It is called when headers or data are sent, which give the client a
+   * valid reason to ping.
+   */
   resetPingStrikes(): void {
     this.#pingStrikes = 0
     this.#lastPingAt = Number.NEGATIVE_INFINITY
   }
 
-  /** No new calls; closes when those under way are over. */
+  /** Stops accepting calls, and closes the connection when the calls in progress have finished. */
   drain(): void {
     this.#connection.drain()
   }
@@ -237,8 +272,8 @@ export class ServerSession {
     const now = clock.now()
     const isIdle = this.callCount === 0 && !keepalive.permitWithoutStream
     const minIntervalMs = isIdle ? idlePingIntervalMs : keepalive.minTimeMs
-    // A large answer goes out long after it was handed over, and grpc-go measures with pings how
-    // fast it comes: they are no strikes.
+    // A large response is transmitted long after it was queued, and grpc-go sends pings meanwhile
+    // to estimate the bandwidth. Those pings are not strikes.
     const writtenBytes = this.#bytesWritten()
     if (writtenBytes - this.#bytesAtPing > maxControlBytes) this.resetPingStrikes()
     this.#bytesAtPing = writtenBytes
@@ -254,17 +289,18 @@ export class ServerSession {
   }
 }
 
-/** Who is at the other end; the common name is of a certificate that was checked. */
+/** Returns the client's address and, if its certificate was verified, its common name. */
 export function identifyPeer(socket: net.Socket): Peer {
   const { remoteAddress, remotePort } = socket
   const host = remoteAddress?.includes(':') ? `[${remoteAddress}]` : remoteAddress
-  const address = host === undefined ? '@' : `${host}:${remotePort ?? 0}` // @: a unix socket
+  // @ denotes a Unix socket.
+  const address = host === undefined ? '@' : `${host}:${remotePort ?? 0}` 
   if (!(socket instanceof tls.TLSSocket) || !socket.authorized) return { address }
   const commonName: unknown = socket.getPeerCertificate().subject?.CN
   return typeof commonName === 'string' ? { address, commonName } : { address }
 }
 
-/** A broken connection stays for twice to three times this. */
+/** The interval between checks. A blocked connection is closed after two to three intervals. */
 const writeCheckIntervalMs = 60_000
 
 interface WriteWatchdogOptions {
@@ -276,21 +312,24 @@ interface WriteWatchdogOptions {
 }
 
 /**
- * Finds connections that let nothing out: the client takes nothing of what waits for
- * it, and says nothing either. What it says would not be heard once much waits, since
- * h2/server-connection.ts stops reading then, so not even its hanging up is noticed. So who has
- * been silent for a while is sent a ping. Whether it is answered does not matter here
- * (keepalive.ts): only that it leaves.
+ * Detects a connection on which the client neither reads nor sends. `ServerConnection` stops
+ * reading when much output is pending, so even a disconnect would go unnoticed. A client that has
+ * sent nothing for a while is therefore pinged. Unlike `KeepAlive`, this class needs no
+ * acknowledgment: it checks only that writing makes progress.
  *
- * One ping for each silence: a connection that was found sound is asked again when something came.
+ * It sends one ping per idle period. A connection that passed the check is checked again only after
+ * it has received more data.
  */
 class WriteWatchdog {
   readonly #options: WriteWatchdogOptions
   readonly #timer: Timer
   #lastBytesRead = -1
-  /** Bytes read when it was last found sound. */
+  /** The value of `bytesRead()` when the connection last passed the check. */
   #bytesReadWhenHealthy = -1
-  /** Bytes written when a ping was handed over that has to leave. */
+  /**
+   * The value of `bytesWritten()` when the outstanding ping was queued, or undefined if there is
+   * none.
+   */
   #writtenAtPing: number | undefined
 
   constructor(options: WriteWatchdogOptions) {

@@ -1,5 +1,5 @@
-// server-stream.ts: serves the streaming kinds: the client's messages as an async iterable, and
-// write() that waits while the client is slow.
+// This module implements the server side of streaming calls. A handler reads the client's messages
+// as an async iterable, and writes responses with backpressure.
 
 import { Fifo } from '../fifo.js'
 import type { Metadata } from '../header-fields.js'
@@ -14,29 +14,38 @@ import { RpcError, Status } from '../status.js'
 import type { GzipModule, IncomingCall, ServerCall } from './server-call.js'
 import type { Peer } from './server-session.js'
 
-/** Bytes on their way out before write() makes the handler wait. */
+/** The number of queued outgoing bytes above which `write()` makes the handler wait. */
 const highWaterMarkBytes = 256 * 1024
 
-/** Iteration gives the client's messages and ends when the client has no more to say. */
+/**
+ * A streaming call as its handler sees it. Iteration yields the client's messages and ends when the
+ * client half-closes the stream.
+ */
 export interface ServerStream extends ServerCall, AsyncIterable<Buffer> {
-  /** Sends one or several messages. Waits while the client is slow; fails after the call. */
+  /**
+   * Sends one or more messages. It waits while the client is slow, and rejects once the call has
+   * ended.
+   */
   write(...messages: Uint8Array[]): Promise<void>
   /**
-   * As write(), for who sends so much that promises count: undefined is room for more. The bytes
-   * may be used again afterwards. Streams that are not a call of gRPC do without.
+   * Like `write()`, but takes framed messages and avoids creating a promise, for high-volume
+   * senders. Returns undefined if more can be written immediately. The caller may reuse the buffer
+   * afterward. Streams that are not gRPC calls omit this method.
    */
   writeFramed?(messages: FramedMessages): Promise<void> | undefined
 }
 
 /**
- * Returning is status OK. Thrown errors with a numeric `status` (1 to 16) and a `message`, and
- * RpcErrors, are sent as that status; anything else is Unknown.
+ * Handles a streaming call. Returning sends status OK. A thrown `RpcError`, or an error with a
+ * numeric `status` (1 to 16) and a `message`, is sent as that status. Any other error is sent as
+ * Unknown.
  */
 export type StreamHandler = (stream: ServerStream) => Promise<void>
 
+/** Runs a streaming handler for `call`. `maxBytes` limits the size of each request message. */
 export function serveStream(call: IncomingCall, handle: StreamHandler, maxBytes: number): void {
   const stream = new IncomingStream(call, maxBytes)
-  // Called inside the chain, so that a handler which throws before its first await is caught too.
+  // Call the handler inside the promise chain, so that a synchronous throw is also caught.
   Promise.resolve(stream)
     .then(handle)
     .then(
@@ -53,9 +62,12 @@ interface BlockedWriter {
 class IncomingStream implements ServerStream {
   readonly #call: IncomingCall
   readonly #queue: MessageQueue
-  readonly #blockedWriters: BlockedWriter[] = [] // waiting for room
+  readonly #blockedWriters: BlockedWriter[] = [] // Blocked by backpressure.
   readonly #maxBytes: number
-  /** One for each message in the queue; none where the client never compresses. */
+  /**
+   * The compressed flag of each queued message. It stays empty if the client does not use
+   * compression.
+   */
   readonly #compressedFlags = new Fifo<boolean>()
 
   constructor(call: IncomingCall, maxBytes: number) {
@@ -65,7 +77,7 @@ class IncomingStream implements ServerStream {
     this.#queue = new MessageQueue({
       pause: () => stream.pause(),
       resume: () => stream.resume(),
-      onReturn: ignore, // a handler that stops reading may well go on writing
+      onReturn: ignore, // A handler that stops reading may continue to write.
     })
     const { encoding, gzip } = call
     const acceptsCompressed = gzip !== undefined
@@ -111,7 +123,10 @@ class IncomingStream implements ServerStream {
     return gzip === undefined ? this.#queue : this.#decompressedMessages(gzip)
   }
 
-  /** Each when its turn comes: a queue that holds little could hold gigabytes otherwise. */
+  /**
+   * Decompresses each message only when it is read, because a short queue could otherwise expand to
+   * gigabytes.
+   */
   async *#decompressedMessages({ decompress }: GzipModule): AsyncGenerator<Buffer, void, void> {
     for await (const message of { [Symbol.asyncIterator]: () => this.#queue }) {
       if (this.#compressedFlags.shift() !== true) yield message
@@ -139,7 +154,7 @@ class IncomingStream implements ServerStream {
     return this.#send(Buffer.from(framed.bytes))
   }
 
-  /** Undefined: there is room for more. */
+  /** Returns undefined if more can be written immediately, and otherwise a promise to wait for. */
   #send(framed: Buffer): Promise<void> | undefined {
     const { stream, isDone } = this.#call
     if (isDone || stream.isClosed) {
@@ -159,7 +174,7 @@ class IncomingStream implements ServerStream {
     this.#call.fail(thrown)
   }
 
-  /** A message that breaks the rules ends the call, whatever the handler is doing. */
+  /** Ends the call because of an invalid message, regardless of what the handler is doing. */
   #reject(error: RpcError): void {
     this.#call.end(error)
     this.#call.abort(error)

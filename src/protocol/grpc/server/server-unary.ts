@@ -1,23 +1,28 @@
-// server-unary.ts: serves one request with one answer. The handler starts as soon as its message
-// is whole, without waiting for the client's half-close.
+// This module implements the server side of unary calls. The handler starts as soon as the request
+// message is complete, without waiting for the client to half-close the stream.
 
 import type { StreamReader } from '../h2/stream.js'
 import { MessageReader, parseSingleMessage } from '../message-framing.js'
 import { RpcError, Status } from '../status.js'
 import type { IncomingCall, ServerCall } from './server-call.js'
 
+/** Handles a unary call, and returns the encoded response message. */
 export type UnaryHandler = (request: Buffer, call: ServerCall) => Promise<Uint8Array> | Uint8Array
 
+/** Runs a unary handler for `call`. `maxBytes` limits the size of the request message. */
 export function serveUnary(call: IncomingCall, handle: UnaryHandler, maxBytes: number): void {
   call.stream.reader = new UnaryRequestReader(call, handle, maxBytes)
 }
 
-/** Made for each call, so it has one object and no functions of its own. */
+/**
+ * Reads the request message and runs the handler. It is a class because it is created for every
+ * call, and an instance needs one allocation and no closures.
+ */
 class UnaryRequestReader implements StreamReader {
   private readonly call: IncomingCall
   private readonly handle: UnaryHandler
   private readonly maxBytes: number
-  /** For a request that comes in pieces, or compressed. */
+  /** Created only for a request that is compressed or split across chunks. */
   private messageReader: MessageReader | undefined
   private hasRequest = false
 
@@ -43,7 +48,7 @@ class UnaryRequestReader implements StreamReader {
 
   onEnd(): void {
     if (this.hasRequest) return
-    // grpc-go's words for a request that ends before its message does, or without one.
+    // These are grpc-go's messages for a request that has no message or a truncated one.
     const hasNoMessage = this.messageReader === undefined || this.messageReader.isAtMessageBoundary
     this.call.end(new RpcError(Status.unknown, hasNoMessage ? 'EOF' : 'unexpected EOF'))
   }

@@ -1,5 +1,6 @@
-// server.ts: the server end. One port serves gRPC over HTTP/2 and, to whoever speaks HTTP/1.1,
-// the callback `http1`; the first bytes of a connection (or ALPN under TLS) decide.
+// This module is the entry point of the gRPC server. Each port serves gRPC over HTTP/2, and passes
+// other HTTP requests to the `http1` callback. The protocol of a connection is determined by its
+// first bytes or, with TLS, by ALPN.
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
 import { adaptToHttp1 } from '../h2/http1-adapter.js'
@@ -26,32 +27,41 @@ export type Handler =
   | { readonly kind: 'stream'; readonly handle: StreamHandler }
 
 export interface GrpcServerOptions extends ServerSessionOptions {
-  /** By full path: /package.Service/Method. */
+  /** The handlers by full method path: /package.Service/Method. */
   readonly handlers: ReadonlyMap<string, Handler>
   readonly http1?: (request: IncomingMessage, response: ServerResponse) => void
-  /** Whether it took a connection of HTTP/1.1 over, to speak what its client asks for. */
+  /**
+   * Handles an HTTP/1.1 request with an Upgrade header, and returns whether it took over the
+   * connection.
+   */
   readonly upgrade?: UpgradeHandler
   readonly receiveMaxBytes: number
 }
 
 export interface OpenCounts {
-  /** Of every kind, those that said nothing yet included. */
+  /** The connections of any protocol, including those whose protocol is not yet known. */
   readonly connections: number
   readonly http2Sessions: number
-  /** Streams of HTTP/2, whether their request is here or not. */
+  /** The calls with an open HTTP/2 stream, whether or not their request has arrived. */
   readonly calls: number
 }
 
 export interface GrpcServer {
-  /** May be called several times. `port` is the one taken (0 for a unix socket). */
+  /**
+   * Listens on an address, and may be called for several. `port` is the bound port, or 0 for a Unix
+   * socket.
+   */
   listen(address: ListenTarget): Promise<{ port: number }>
-  /** What clients have open now. */
+  /** The numbers of connections and calls that are currently open. */
   readonly open: OpenCounts
-  /** Neither the ports nor the connections keep the process alive from now on. */
+  /** Stops the ports and their connections from keeping the process alive. */
   unref(): void
-  /** Breaks every connection and goes on to listen. */
+  /** Destroys all connections, but keeps listening. */
   destroyConnections(): void
-  /** Refuses new calls at once, lets those under way finish for `graceMs`, then cuts them. */
+  /**
+   * Stops accepting calls, gives those in progress `graceMs` to finish, and then destroys their
+   * connections.
+   */
   close(graceMs: number): Promise<void>
 }
 
@@ -62,7 +72,7 @@ export function newGrpcServer(options: GrpcServerOptions): GrpcServer {
 class Server implements GrpcServer {
   readonly #options: GrpcServerOptions
   readonly #services: ReadonlySet<string | undefined>
-  /** Made for the first connection that speaks it. */
+  /** Created lazily, for the first HTTP/1.1 connection. */
   #http1: Http1Server | undefined
   readonly #listeners = new Set<Listener>()
   readonly #sessions = new Set<ServerSession>()
@@ -158,7 +168,7 @@ class Server implements GrpcServer {
     else serveStream(call, handler.handle, receiveMaxBytes)
   }
 
-  /** What the client has sent waits until its decompressor is loaded. */
+  /** Serves a call that uses gzip. The stream is paused until the gzip module has been loaded. */
   async #serveCompressed(call: IncomingCall, handler: Handler): Promise<void> {
     call.stream.pause()
     try {
@@ -181,7 +191,10 @@ class Server implements GrpcServer {
     return new RpcError(Status.unimplemented, details)
   }
 
-  /** Plain HTTP over HTTP/2: a curl that negotiated h2 under TLS wants /health as well. */
+  /**
+   * Serves an HTTP/2 request that is not gRPC, for example /health from a curl that negotiated h2
+   * over TLS.
+   */
   #onPlainHttp(stream: Stream, session: ServerSession): void {
     const { http1, clock } = this.#options
     if (http1 === undefined) {
@@ -190,19 +203,20 @@ class Server implements GrpcServer {
       return
     }
     const { request, response } = adaptToHttp1(stream, session.socket, clock.wall())
-    // They have what our handlers use of their HTTP/1.1 namesakes, not their types.
+    // The adapters implement only the parts of Node's types that our handlers use, so they must be
+    // cast.
     http1(request as unknown as IncomingMessage, response as unknown as ServerResponse)
   }
 }
 
-/** /package.Service/Method, taken apart. */
+/** Splits /package.Service/Method into its service and method. */
 function splitPath(path: string): { service: string | undefined; method: string } {
   const slashIndex = path.lastIndexOf('/')
   if (!path.startsWith('/') || slashIndex < 1) return { service: undefined, method: '' }
   return { service: path.slice(1, slashIndex), method: path.slice(slashIndex + 1) }
 }
 
-/** As grpc-go: an unknown encoding ends a call even if no message of it is compressed. */
+/** As in grpc-go, an unknown encoding fails the call even if none of its messages is compressed. */
 function unsupportedEncodingError({ encoding }: IncomingCall): RpcError {
   const details = `grpc: Decompressor is not installed for grpc-encoding "${encoding}"`
   return new RpcError(Status.unimplemented, details)

@@ -1,18 +1,23 @@
-// pem.ts: reads PEM files as people have them, for clients and servers alike. OpenSSL finds no
-// block behind a byte-order mark, in UTF-16 (what `>` writes in PowerShell), in a line that is
-// indented or too long, or where `cat` joined two files without a line end between them:
+// This module parses PEM files leniently, for both clients and servers. OpenSSL does not find a
+// block after a byte-order mark, in UTF-16 (which `>` writes in PowerShell), with indented or
+// overlong lines, or where `cat` has joined two files without a newline:
 //
 //     -----END CERTIFICATE----------BEGIN CERTIFICATE-----
 //
-// So every block is written anew, and whatever stands around the blocks is left out.
+// Every block is therefore rewritten in canonical form, and any text around the blocks is dropped.
 import { X509Certificate } from 'node:crypto'
 
-/** A label, and a body in which no other block begins. */
+/**
+ * Matches a block, capturing its label and a body that does not contain the start of another block.
+ */
 const blockPattern = /-----BEGIN ([^-\n]+)-----((?:(?!-----)[\s\S])*)-----END \1-----/g
 
-/** The blocks of a file, such as certificates and keys; empty when there are none. */
+/**
+ * Returns the PEM blocks of a file (such as certificates and keys) in canonical form, or an empty
+ * string if it has none.
+ */
 export function normalizePem(file: Uint8Array): string {
-  // PEM is ASCII: in UTF-16 it is the same text with a NUL byte beside each letter.
+  // PEM is ASCII, so its UTF-16 form is the same text with a NUL byte next to each character.
   const ascii = Buffer.from(file).toString('latin1').replaceAll('\0', '')
   const text = ascii.replace(/\r\n?/g, '\n')
   return [...text.matchAll(blockPattern)]
@@ -20,9 +25,9 @@ export function normalizePem(file: Uint8Array): string {
     .join('')
 }
 
-/** A block of its own; blanks and line ends in the body do not matter. */
+/** Formats one canonical PEM block. Whitespace in the base64 body is ignored. */
 export function formatPemBlock(label: string, body: string): string {
-  // Keys that are encrypted in the old way say so in a header, which a blank line ends.
+  // A key in the legacy encrypted format has a header, which ends at a blank line.
   const [, header = '', content = body] = /^\s*(\S+:[\s\S]*?\n)\s*\n([\s\S]*)$/.exec(body) ?? []
   const lines = content.replace(/\s/g, '').match(/.{1,64}/g) ?? []
   const trimmedHeader = header.replace(/\s*\n\s*/g, '\n')
@@ -30,12 +35,15 @@ export function formatPemBlock(label: string, body: string): string {
   return `-----BEGIN ${label}-----\n${headerSection}${lines.join('\n')}\n-----END ${label}-----\n`
 }
 
-/** The certificates of a PEM text. @throws Error of OpenSSL when one of them is malformed */
+/** Parses the certificates in a PEM text. Throws OpenSSL's error if one of them is malformed. */
 export function parseCertificates(text: string): X509Certificate[] {
   return pemBlocks(text, 'CERTIFICATE').map((certificate) => new X509Certificate(certificate))
 }
 
-/** Those of one kind, each a PEM text of its own, so that they can be joined again. */
+/**
+ * Returns the blocks whose label is `kind`. Each ends with a newline, so that they can be
+ * concatenated.
+ */
 export function pemBlocks(text: string, kind: string): string[] {
   const blocks = [...text.matchAll(blockPattern)].filter(([, label]) => label === kind)
   return blocks.map(([blockText]) => `${blockText}\n`)

@@ -1,6 +1,6 @@
-// secure-dial-bun.ts: secure-dial.ts for the single executable, over the runtime's own sockets:
-// node:tls takes as long to load there as a whole call takes. The runtime can end a chain of
-// certificates at any one that the client trusts, as Go does, so less is to be done here.
+// This module provides `SecureDialer` in the single executable, using Bun's native sockets, because
+// loading `node:tls` in Bun takes as long as a whole call. Like Go, Bun can end a certificate chain
+// at any trusted certificate, so this version needs fewer workarounds than the one for Node.
 import type { Address, TlsOptions } from '../address.js'
 import { BunSocket } from '../client/dial-bun.js'
 import type { SecureSocket } from './secure-dial.js'
@@ -11,12 +11,13 @@ interface NativeSocket {
   getPeerCertificate(): { readonly subjectaltname?: string; readonly raw: Buffer }
 }
 
-/** As it travels: with its length in front. */
+/** The ALPN protocol list in wire format: "h2" preceded by its length. */
 const alpnHttp2 = Buffer.from('\x02h2')
 
-/** As the runtime has it for a chain that leads to nobody who is trusted. */
+/** Bun's error code for a chain that does not lead to a trusted certificate. */
 const unknownIssuerCode = 'UNABLE_TO_GET_ISSUER_CERT_LOCALLY'
 
+/** Opens TLS client sockets, and verifies server certificates by Go's rules. */
 export class SecureDialer {
   readonly #options: TlsOptions
 
@@ -24,10 +25,10 @@ export class SecureDialer {
     this.#options = options
   }
 
-  /** Throws for what is no certificate or key. */
+  /** Opens a TLS socket to `address`. Throws if a certificate or key is malformed. */
   connect(address: Address): SecureSocket {
     const { ca, cert, key, serverName, insecureSkipVerify, trustsOnlyRoots } = this.#options
-    // That the server's certificate has to be for.
+    // The name that the server's certificate must be valid for.
     const hostname = serverName ?? ('path' in address ? 'localhost' : address.host)
     const socket = new BunSocket(address, {
       ALPNProtocols: alpnHttp2,
@@ -36,7 +37,7 @@ export class SecureDialer {
       ...(ca && { ca }),
       ...(cert !== undefined && { cert }),
       ...(key !== undefined && { key }),
-      ...(!isIp(hostname) && { serverName: hostname }), // SNI knows no IP addresses
+      ...(!isIp(hostname) && { serverName: hostname }), // SNI does not allow IP addresses.
     })
     return { socket, verifyServer: () => this.#verifyServer(socket, hostname) }
   }
@@ -45,17 +46,17 @@ export class SecureDialer {
     const { ca, insecureSkipVerify } = this.#options
     if (insecureSkipVerify) return undefined
     if (handshake === undefined) return new Error('no handshake yet')
-    // Without authorities the runtime takes its own.
+    // An empty CA list must trust nothing, but Bun falls back to its built-in CAs.
     if (ca === '') return Object.assign(new Error('nobody is trusted'), { code: unknownIssuerCode })
     const { verifyError } = handshake
-    // It judges names by other rules than Go.
+    // Ignore Bun's host name check, because its rules differ from Go's. The name is checked below.
     if (verifyError !== undefined && verifyError.code !== 'ERR_TLS_CERT_ALTNAME_INVALID')
       return verifyError
     const native = handshake.native as NativeSocket
     if (!/^TLSv1\.[23]$/.test(native.getTLSVersion())) return new Error('TLS is too old')
     const { subjectaltname, raw } = native.getPeerCertificate()
     const { dns, ip } = parseAltNames(subjectaltname)
-    // The quick look is enough where all is well.
+    // This quick comparison handles the normal case. The certificate is parsed only if it fails.
     const isNameValid = isIp(hostname) ? ip.includes(hostname) : matchesAnyDnsName(dns, hostname)
     return isNameValid ? undefined : verifyHostname(hostname, raw)
   }

@@ -1,14 +1,16 @@
-// secure-dial.ts: reaches servers over TLS. The single executable has secure-dial-bun.ts in the
-// place of this file (packaging/binary.mjs). OpenSSL checks the chain of certificates up to one
-// that the client trusts: signatures, dates, purpose. Go's clients let a chain end at any
-// certificate that they were told to trust, OpenSSL only at one that signed itself. So that the
-// same files do here, on every version of Node:
+// `SecureDialer` opens TLS client sockets. The build of the single executable replaces this module
+// with a version that uses Bun's native sockets.
 //
-// - An authority below a root is given to OpenSSL with a note that it may be trusted for TLS
-//   (`openssl x509 -addtrust` writes the same). OpenSSL then ends there, and checks all but the
-//   dates of that certificate.
-// - A server's own certificate is compared with the one that the server shows. OpenSSL has refused
-//   it then, so what else matters is checked here.
+// OpenSSL verifies the signatures, dates and purposes of a certificate chain up to a trusted
+// certificate. Go lets a chain end at any trusted certificate, but OpenSSL only at a self-signed
+// one. Two workarounds make the same CA files work here, on every version of Node.
+//
+// First, an intermediate CA is passed to OpenSSL with a trust attribute for TLS, as `openssl x509
+// -addtrust` writes it. OpenSSL then ends the chain there, and checks everything except the dates
+// of that certificate.
+//
+// Second, a trusted leaf certificate is compared with the one that the server presents. OpenSSL has
+// rejected the chain in that case, so the remaining checks are made here.
 
 import { X509Certificate } from 'node:crypto'
 import { isIP, type LookupFunction } from 'node:net'
@@ -19,11 +21,13 @@ import { openWithReadBuffer } from '../client/read-buffer.js'
 import { formatPemBlock, pemBlocks } from './pem.js'
 import { isSelfIssued, verifyHostname } from './server-certificate.js'
 
+/** A TLS client socket whose server has yet to be verified. */
 export interface SecureSocket {
   readonly socket: ClientSocket
   /**
-   * Why the server is not the one that is meant; undefined: it is. To be asked after the handshake,
-   * before anything is sent. `now` is the time of day.
+   * Returns an error if the server is not the expected one, and otherwise undefined. It must be
+   * called after the handshake and before anything is sent. `now` is the wall-clock time in
+   * milliseconds.
    */
   verifyServer(now: number): Error | undefined
 }
@@ -31,16 +35,16 @@ export interface SecureSocket {
 export class SecureDialer {
   readonly #options: TlsOptions
   readonly #lookup: LookupFunction | undefined
-  /** What the client was told to trust and signed itself; undefined: what Node trusts. */
+  /** The trusted self-signed certificates, or undefined to use Node's default CAs. */
   readonly #roots: readonly string[] | undefined
   readonly #intermediates: readonly X509Certificate[]
   readonly #trustedLeaves: readonly X509Certificate[]
-  /** Kept, because reading the authorities of a whole system takes longer than a handshake. */
+  /** The cached TLS context. Parsing all of a system's CAs takes longer than a handshake. */
   #cachedContext:
     | { readonly secureContext: SecureContext; readonly intermediateCount: number }
     | undefined
 
-  /** `lookup` stands in for the machine's. */
+  /** `lookup` replaces the system resolver. */
   constructor(options: TlsOptions, lookup?: LookupFunction) {
     const { ca } = options
     const { roots, others } = partitionCertificates(ca?.toString() ?? '')
@@ -52,7 +56,7 @@ export class SecureDialer {
   }
 
   connect(address: Address, now: number): SecureSocket {
-    // That the server's certificate has to be for.
+    // The name that the server's certificate must be valid for.
     const hostname = this.#options.serverName ?? ('path' in address ? 'localhost' : address.host)
     const socket = openWithReadBuffer((onread) => {
       const options = {
@@ -66,7 +70,8 @@ export class SecureDialer {
         rejectUnauthorized: !this.#options.insecureSkipVerify && this.#trustedLeaves.length === 0,
         checkServerIdentity: (_host: string, { raw }: PeerCertificate) =>
           verifyHostname(hostname, raw),
-        ...(isIP(hostname) === 0 ? { servername: hostname } : {}), // SNI knows no IP addresses
+        // SNI does not allow IP addresses.
+        ...(isIP(hostname) === 0 ? { servername: hostname } : {}), 
       }
       return tls.connect(options)
     })
@@ -83,7 +88,8 @@ export class SecureDialer {
     const { cert, key } = this.#options
     const secureContext = tls.createSecureContext({
       minVersion: 'TLSv1.2',
-      // A list, because Node takes an empty text for none, and then trusts its own authorities.
+      // Pass an array, because Node treats an empty string as unset and then trusts its default
+      // CAs.
       ...(this.#roots && { ca: [...this.#roots, ...validIntermediates.map(toTrustedPem)] }),
       ...(cert !== undefined && { cert }),
       ...(key !== undefined && { key }),
@@ -106,7 +112,7 @@ export class SecureDialer {
   }
 }
 
-/** Of a PEM text, the certificates that name themselves as their issuer, and the others. */
+/** Splits the certificates of a PEM text into the self-issued ones and the others. */
 function partitionCertificates(text: string): { roots: string[]; others: X509Certificate[] } {
   const roots: string[] = []
   const others: X509Certificate[] = []
@@ -125,13 +131,16 @@ function toTrustedPem({ raw }: X509Certificate): string {
   )
 }
 
-/** In DER: a sequence, in it a sequence of the purposes serverAuth and clientAuth. */
+/**
+ * The DER trust attribute: a sequence that contains a sequence of the purposes serverAuth and
+ * clientAuth.
+ */
 const tlsTrustAttribute = Buffer.from(
   '3016 3014 06082b06010505070301 06082b06010505070302'.replaceAll(' ', ''),
   'hex',
 )
 
-/** An error as OpenSSL gives it through Node. */
+/** Creates an error in the form in which Node reports OpenSSL's errors. */
 const errorWithCode = (code: string): Error => Object.assign(new Error(code), { code })
 
 function verifyValidityPeriod(
@@ -142,11 +151,14 @@ function verifyValidityPeriod(
   return now > Date.parse(validTo) ? errorWithCode('CERT_HAS_EXPIRED') : undefined
 }
 
-/** Object identifiers of extended key usages. */
+/** The object identifiers of extended key usages. */
 const serverAuthOid = '1.3.6.1.5.5.7.3.1'
 const anyUsageOid = '2.5.29.37.0'
 
-/** A certificate that names no purpose is for all. */
+/**
+ * Returns an error if the certificate is not for servers. A certificate without extended key usages
+ * is valid for any purpose.
+ */
 function verifyKeyUsage({ keyUsage }: X509Certificate): Error | undefined {
   if (keyUsage === undefined) return undefined
   const isForServers = keyUsage.includes(serverAuthOid) || keyUsage.includes(anyUsageOid)

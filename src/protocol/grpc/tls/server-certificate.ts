@@ -1,10 +1,13 @@
-// server-certificate.ts: whether a certificate is for the host that was dialled, by Go's rules and
-// in its words. Only alternative names count: Node would take the common name where there are none,
-// and names such as `etcd-*.local`.
+// This module verifies that a server's certificate is valid for the dialed host, with Go's rules
+// and error messages. Only subject alternative names (SANs) count. Node's own check would fall back
+// to the common name, and would accept partial wildcards such as `etcd-*.local`.
 import { X509Certificate } from 'node:crypto'
 import { isIP } from 'node:net'
 
-/** Undefined: it is. `raw` is the certificate in DER. The error has the code that Node's has. */
+/**
+ * Returns an error if the DER certificate `raw` is not valid for `host`, and otherwise undefined.
+ * The error has the same code as Node's.
+ */
 export function verifyHostname(host: string, raw: Buffer): Error | undefined {
   const text = hostnameErrorText(host, raw)
   if (text === undefined) return undefined
@@ -31,12 +34,12 @@ const mismatchText = (names: readonly string[], host: string): string =>
   `certificate is valid for ${names.join(', ')}, not ${host}`
 
 /**
- * The names in a certificate, from Node's text of them:
+ * Parses the DNS names and IP addresses from Node's `subjectAltName` text:
  *
  *     DNS:localhost, DNS:*.example.com, IP Address:127.0.0.1
  */
 export function parseAltNames(text = '') {
-  // Node puts a name in quotes that holds a comma or a quote: no host is called like that.
+  // Node quotes a name that contains a comma or a quote. No host has such a name, so it is dropped.
   const names = text.replace(/"(\\.|[^"\\])*"/g, '').split(', ')
   const namesWithPrefix = (prefix: string) =>
     names.filter((name) => name.startsWith(prefix)).map((name) => name.slice(prefix.length))
@@ -46,10 +49,14 @@ export function parseAltNames(text = '') {
   }
 }
 
+/** Returns whether `host` matches one of a certificate's DNS names, ignoring case. */
 export const matchesAnyDnsName = (patterns: readonly string[], host: string): boolean =>
   patterns.some((pattern) => matchesDnsName(pattern.toLowerCase(), host.toLowerCase()))
 
-/** A star stands for the whole first label, and never alone. */
+/**
+ * Matches a host against a DNS name. A wildcard must be the entire first label, and cannot be the
+ * whole pattern.
+ */
 function matchesDnsName(pattern: string, host: string): boolean {
   const name = host.replace(/\.$/, '')
   if (pattern === name) return !pattern.includes('*')
@@ -58,9 +65,10 @@ function matchesDnsName(pattern: string, host: string): boolean {
 }
 
 /**
- * Whether a certificate names itself as its issuer, as roots do. Node tells it,
- * too, but takes half a millisecond for a certificate, and a machine trusts some 150 of them. In
- * DER a certificate is a tag, a length and contents at each level:
+ * Returns whether a certificate's issuer equals its subject, as in a root CA, and false if `der` is
+ * not a certificate. Node can also determine this, but takes half a millisecond per certificate,
+ * and a system trusts about 150 of them. In DER, each element consists of a tag, a length and
+ * contents:
  *
  *     30 LEN  30 LEN  a0 LEN version (may be absent)
  *                     02 LEN serial number
@@ -68,7 +76,6 @@ function matchesDnsName(pattern: string, host: string): boolean {
  *                     30 LEN issuer
  *                     30 LEN validity
  *                     30 LEN subject
- * False for what is no certificate.
  */
 export function isSelfIssued(der: Buffer): boolean {
   const firstField = contentsOffset(der, contentsOffset(der, 0))
@@ -80,13 +87,16 @@ export function isSelfIssued(der: Buffer): boolean {
   return issuerName.length > 0 && issuerName.equals(der.subarray(subject, endOffset(der, subject)))
 }
 
-/** Where the contents of the element at `at` begin. Short lengths take one byte. */
+/**
+ * Returns the offset of the contents of the DER element at `offset`. A length below 0x80 takes one
+ * byte.
+ */
 function contentsOffset(der: Buffer, offset: number): number {
   const length = der[offset + 1] ?? 0
   return offset + 2 + (length < 0x80 ? 0 : length & 0x7f)
 }
 
-/** Where the next element begins. */
+/** Returns the offset just past the DER element at `offset`. */
 function endOffset(der: Buffer, offset: number): number {
   const contentsStart = contentsOffset(der, offset)
   let length = der[offset + 1] ?? 0

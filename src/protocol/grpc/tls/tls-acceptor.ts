@@ -1,6 +1,6 @@
-// tls-door.ts: brings connections that were accepted elsewhere through the handshake of TLS. The
-// certificate is the newest there is: whoever owns the files is asked before each handshake.
-// Whoever passes may still be refused by what the certificate says.
+// `TlsAcceptor` performs the server's TLS handshake on connections that were accepted elsewhere. It
+// calls `ServerTls.latest` before each handshake, so that it always presents the newest
+// certificate. After the handshake, `ServerTls.refusal` may still reject the client.
 
 import { constants } from 'node:crypto'
 import type net from 'node:net'
@@ -10,19 +10,19 @@ import { type ServerTls, serverTlsOptions } from '../address.js'
 import { alertText, parseTlsAlert } from './tls-alert.js'
 
 interface TlsAcceptorDeps {
-  /** What clients are offered to speak. */
+  /** The ALPN protocols to offer. */
   readonly protocols: readonly string[]
   onOpen(socket: tls.TLSSocket): void
-  /** The connection is over. */
+  /** Reports that a connection was rejected and is being closed. */
   onRejected(socket: net.Socket, reason: string): void
 }
 
 export class TlsAcceptor {
   readonly #tls: ServerTls
   readonly #deps: TlsAcceptorDeps
-  /** It never listens. */
+  /** This server only performs handshakes and never listens. */
   readonly #server: tls.Server
-  /** What it shows now. */
+  /** The settings that `#server` currently uses. */
   #activeSettings: ServerTls
 
   constructor(settings: ServerTls, deps: TlsAcceptorDeps) {
@@ -40,7 +40,10 @@ export class TlsAcceptor {
     })
   }
 
-  /** What the client sent already may have been read and put back. */
+  /**
+   * Starts the handshake. Bytes that were already read from the socket must have been pushed back
+   * with `unshift()`.
+   */
   accept(socket: net.Socket): void {
     const { latest } = this.#tls
     if (latest === undefined) this.#server.emit('connection', socket)
@@ -66,7 +69,8 @@ export class TlsAcceptor {
     socket: tls.TLSSocket,
     refusal: NonNullable<ServerTls['refusal']>,
   ): Promise<void> {
-    // Until somebody else has the connection, its end is nobody's concern.
+    // Until the socket has been handed over, its errors are irrelevant, but they must not go
+    // unhandled.
     socket.on('error', ignore)
     const reason = await refusal({
       certificate: socket.getPeerX509Certificate(),
@@ -82,8 +86,9 @@ export class TlsAcceptor {
   }
 
   /**
-   * Without tickets there is no handshake that skips certificates: what it resumes would be judged
-   * by the client's own certificate alone, without those above it.
+   * Returns the options for Node's TLS server. Session tickets are disabled if `ServerTls.refusal`
+   * is set, because a resumed session skips the certificate exchange, and the client would be
+   * checked by its leaf certificate alone, without the chain.
    */
   #serverOptions(settings: ServerTls): tls.TlsOptions {
     const options = serverTlsOptions(settings)
@@ -95,10 +100,9 @@ export class TlsAcceptor {
 function ignore(): void {}
 
 /**
- * What the log says of a connection that is refused, in the words of etcd, by which people search:
- * where it came from, which server it named, and why. Node tells the reason in OpenSSL's codes; a
- * client whose certificate did not pass is hung up on, and only its socket still knows why. Of the
- * line 'rejected connection on ...'. Only under TLS has the client named a server.
+ * Returns the fields of the log line 'rejected connection on ...': the client's address, the server
+ * name that it requested (with TLS only) and the error. They use etcd's wording, which is what
+ * users search for.
  */
 export function rejectionLogFields(socket: Socket, error: string): Record<string, string> {
   const isTls = socket instanceof TLSSocket
@@ -110,17 +114,28 @@ export function rejectionLogFields(socket: Socket, error: string): Record<string
   }
 }
 
-/** Has to be called while the connection lives, for its address to be known after its end. */
+/**
+ * Makes Node cache the remote address. It must be called while the socket is connected, so that the
+ * address is still available after it closes.
+ */
 export function cacheRemoteAddress(socket: Socket): void {
   void socket.remoteAddress
 }
 
-/** Node has no other way to it: a TLS socket whose handshake failed has forgotten its peer. */
+/**
+ * Returns the TCP socket underneath a TLS socket. After a failed handshake only that socket has the
+ * remote address, and Node has no public API to get it.
+ */
 function underlyingSocket(socket: TLSSocket): Socket {
   const parent: unknown = Reflect.get(socket, '_parent')
   return parent instanceof Socket ? parent : socket
 }
 
+/**
+ * Translates OpenSSL's error code for a failed handshake to Go's message. If the client's
+ * certificate failed verification, Node just closes the connection, and only the socket records the
+ * reason.
+ */
 function rejectionReason(error: Error & { code?: string }, socket: TLSSocket): string {
   const alert = parseTlsAlert(error)
   if (alert !== undefined) return alertText(alert)

@@ -1,6 +1,7 @@
-// tls-alert.ts: what the other end of a TLS connection said before it hung up, in Go's words, by
-// which people search logs. OpenSSL's codes name a version of TLS in front, which changes from
-// release to release: ERR_SSL_SSLV3_ALERT_BAD_CERTIFICATE, ERR_SSL_SSL/TLS_ALERT_BAD_CERTIFICATE.
+// This module recognizes the TLS alert that a peer sent before closing the connection, and
+// describes it in Go's wording, which is what users search logs for. OpenSSL's error codes contain
+// a protocol version that varies between releases: ERR_SSL_SSLV3_ALERT_BAD_CERTIFICATE,
+// ERR_SSL_SSL/TLS_ALERT_BAD_CERTIFICATE.
 
 const alertTexts = {
   BAD_CERTIFICATE: 'bad certificate',
@@ -17,12 +18,13 @@ const alertTexts = {
 
 export type TlsAlert = keyof typeof alertTexts
 
-/** Undefined: the error is something else. */
+/** Returns the alert that an error reports, or undefined if it is not a known alert. */
 export function parseTlsAlert({ code = '' }: { code?: string | undefined }): TlsAlert | undefined {
   const [, name = ''] = /^ERR_SSL_.*_ALERT_([A-Z_]+)$/.exec(code) ?? []
   return name in alertTexts ? (name as TlsAlert) : undefined
 }
 
+/** Returns Go's error message for an alert received from the peer. */
 export function alertText(alert: TlsAlert): string {
   return `remote error: tls: ${alertTexts[alert]}`
 }
