@@ -44,7 +44,7 @@ export async function connect(options: ConnectOptions, deps: ConnectDeps): Promi
   } catch (error) {
     await connection.close()
     // A TLS file that was read only now is invalid.
-    if (error instanceof ConnectionError) throw error 
+    if (error instanceof ConnectionError) throw error
     throw new ConnectionError((error as Error).message, { cause: error })
   }
   return connection

@@ -133,7 +133,7 @@ export async function* pastEvents(
         const changes = tracker.handleResponse(parseWatchResponse(received.value), stream)
         if (changes.length > 0) yield changes
         // The time spent in the consumer does not count against the server.
-        lastResponseAt = clock.now() 
+        lastResponseAt = clock.now()
         // Read on only now, because the next response may be just as large and is already on its
         // way.
         pending = next()
@@ -165,7 +165,7 @@ const resumableCodes: ReadonlySet<number> = new Set([
 
 /** Tracks which events have been delivered and detects when the span is complete. */
 class SpanTracker {
-  isDone = false
+  #isDone = false
   readonly #span: PastSpan
   /**
    * The first revision that has not been delivered completely, and the number of its events that
@@ -198,6 +198,10 @@ class SpanTracker {
     this.#nextRevision = span.from
   }
 
+  get isDone(): boolean {
+    return this.#isDone
+  }
+
   start(stream: ClientStream, { fragment }: { fragment: boolean }): void {
     this.#watchId = undefined
     this.#isProbePending = false
@@ -224,7 +228,7 @@ class SpanTracker {
       if (changes.length > 0) return this.#acceptEvents(changes, rest.fragment)
     }
     if (this.#usesProgress === true) {
-      this.isDone = !rest.created && Number(rest.header?.revision) >= this.#span.to
+      this.#isDone = !rest.created && Number(rest.header?.revision) >= this.#span.to
     } else if (rest.watch_id !== this.#watchId) {
       this.#handleProbeResponse(rest, changes.length > 0, stream)
     }
@@ -251,7 +255,7 @@ class SpanTracker {
     }
     const last = changes.at(-1)?.revision ?? 0
     // All events of a revision are in one response, but that response may be fragmented.
-    this.isDone = last > to || (last === to && !isFragment)
+    this.#isDone = last > to || (last === to && !isFragment)
     return newChanges
   }
 
@@ -259,17 +263,17 @@ class SpanTracker {
     if (rest.created && rest.canceled) {
       this.#isProbePending = false
       this.#rejectedProbeCount++
-      this.isDone = this.#rejectedProbeCount >= maxRejectedProbes
+      this.#isDone = this.#rejectedProbeCount >= maxRejectedProbes
       // Do not throw earlier, because an event at the last revision may still mark the end.
-      if (this.isDone && this.#span.needsEnd) throw new EtcdError('permissionDenied')
+      if (this.#isDone && this.#span.needsEnd) throw new EtcdError('permissionDenied')
     }
     if (!hasEvent || rest.watch_id === this.#lastProbeId) return
     this.#isProbePending = false
     this.#lastProbeId = rest.watch_id
     send(stream, { cancel_request: { watch_id: rest.watch_id } })
     this.#probeEventCount++
-    this.isDone = this.#probeEventCount >= requiredProbeEvents
-    if (!this.isDone) this.checkForEnd(stream, { isProgressInOrder: false })
+    this.#isDone = this.#probeEventCount >= requiredProbeEvents
+    if (!this.#isDone) this.checkForEnd(stream, { isProgressInOrder: false })
   }
 }
 

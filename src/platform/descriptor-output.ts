@@ -73,7 +73,7 @@ export class DescriptorOutput implements OutputStream {
     this.isTTY = isTTY
     this.#writeSmall = writeSmall
     // Ctrl-S can block any write to a terminal.
-    this.#immediateBytesMax = isTTY ? 0 : immediateBytesMax 
+    this.#immediateBytesMax = isTTY ? 0 : immediateBytesMax
   }
 
   on(event: 'error' | 'drain', listener: Listener): void {

@@ -70,7 +70,7 @@ const progressIntervalMinMs = 100
 function normalizeConfig(rawConfig: ServerConfig): ServerConfig {
   const entries = Object.entries(settings).map(([name, setting]) => {
     // `settings` and `ServerConfig` have the same keys.
-    const value = rawConfig[name as keyof ServerConfig] 
+    const value = rawConfig[name as keyof ServerConfig]
     if (setting.isZeroDefault && Number(value) <= 0) return [name, setting.value]
     const isUrlList = setting.kind === 'urls' || (name === 'cors' && String(value) !== '*')
     return [name, isUrlList ? normalizeUrls(setting, value as readonly string[]) : value]

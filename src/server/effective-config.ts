@@ -43,7 +43,7 @@ const toLogEntries =
   ([name, { flag, kind, log }]: [string, Setting]): [string, LogValue][] => {
     if (log === undefined) return []
     // No setting with an object value is logged.
-    const value = config[name as keyof ServerConfig] as LogValue 
+    const value = config[name as keyof ServerConfig] as LogValue
     return [[log === true ? flag : log, formatSettingValue(kind, value, config) ?? '']]
   }
 

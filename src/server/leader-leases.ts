@@ -133,7 +133,7 @@ export class LeaderLeases {
           return await (isLeader ? local() : remote(url))
         } catch (error) {
           // A retry cannot fix a local bug.
-          const isLocalBug = isLeader && !(error instanceof EtcdError) 
+          const isLocalBug = isLeader && !(error instanceof EtcdError)
           if (isLocalBug || (error instanceof EtcdError && error.code === 'stopped')) throw error
           lastError = new EtcdError('timeout', { cause: error })
         }

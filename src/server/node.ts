@@ -95,8 +95,7 @@ export class Node {
   readonly #deps: NodeDeps
   readonly #options: NodeOptions
   #ticker: Timer | undefined
-  /** The index of the last entry that was passed to `apply`. */
-  applied: number
+  #applied: number
   /** A lower bound of the commit index that is stored on disk. */
   #durableCommit: number
   /**
@@ -104,11 +103,7 @@ export class Node {
    * on those also bounds this list.
    */
   #queuedProposals: (ProposalConditions & { tryPropose(): boolean })[] = []
-  /**
-   * True while the current save waits for disk space. Until there is some, this member is
-   * effectively partitioned from its peers.
-   */
-  isDiskFull = false
+  #isDiskFull = false
   readonly #fullDiskLogThrottle: LogThrottle
   /**
    * True when all committed entries of the current `Ready` are applied and only its save is
@@ -118,20 +113,17 @@ export class Node {
   #isIsolated: boolean
   #wake: () => void = () => {}
   #stopping = false
-  /** True if the node stopped itself after a fatal error. */
-  hasFailed = false
-  /** The ID of the leader, or 0n if none is known. */
-  leader = 0n
-  /** The number of leader changes, including the first leader. */
-  leadersSeen = 0
-  isLeader = false
+  #hasFailed = false
+  #leader = 0n
+  #leadersSeen = 0
+  #isLeader = false
   readonly #reads: ReadRounds
   #running: Promise<void> = Promise.resolve()
 
   constructor(deps: NodeDeps, options: NodeOptions, applied: number) {
     this.#deps = deps
     this.#options = options
-    this.applied = applied
+    this.#applied = applied
     this.#isIsolated = options.isIsolated ?? false
     const { clock, raft, log, logger } = deps
     this.#durableCommit = log.initialState().hardState.commit
@@ -139,7 +131,7 @@ export class Node {
     const sendReadIndex = (context: Buffer) => {
       raft.readIndex(context)
       // A single member needs neither a peer nor the disk to confirm a read.
-      if (this.isDiskFull) {
+      if (this.#isDiskFull) {
         this.#deliverReadStates(raft.takeReadStates())
         // The loop is waiting for disk space, so it cannot start a round for the reads that arrived
         // in the meantime.
@@ -148,6 +140,38 @@ export class Node {
       this.#wake()
     }
     this.#reads = new ReadRounds({ clock, log: logger, ...options, sendReadIndex }, applied)
+  }
+
+  /** The index of the last entry that was passed to `apply`. */
+  get applied(): number {
+    return this.#applied
+  }
+
+  /**
+   * True while the current save waits for disk space. Until there is some, this member is
+   * effectively partitioned from its peers.
+   */
+  get isDiskFull(): boolean {
+    return this.#isDiskFull
+  }
+
+  /** True if the node stopped itself after a fatal error. */
+  get hasFailed(): boolean {
+    return this.#hasFailed
+  }
+
+  /** The ID of the leader, or 0n if none is known. */
+  get leader(): bigint {
+    return this.#leader
+  }
+
+  /** The number of leader changes, including the first leader. */
+  get leadersSeen(): number {
+    return this.#leadersSeen
+  }
+
+  get isLeader(): boolean {
+    return this.#isLeader
   }
 
   /**
@@ -209,7 +233,7 @@ export class Node {
   step(message: Message): void {
     // With a full disk, any response would have to wait for it. Raft tolerates lost messages, and
     // the leader sends them again.
-    if (this.#stopping || this.isDiskFull || this.#isIsolated) return
+    if (this.#stopping || this.#isDiskFull || this.#isIsolated) return
     try {
       this.#deps.raft.step(message)
       if (this.#isOnlySavePending) this.#applyDuringSave()
@@ -259,7 +283,7 @@ export class Node {
     const { raft } = this.#deps
     // With a full disk, a leader keeps ticking so that it notices that it has lost its quorum.
     // Other members must not campaign.
-    const isPartitioned = this.#isIsolated || (this.isDiskFull && raft.role !== 'leader')
+    const isPartitioned = this.#isIsolated || (this.#isDiskFull && raft.role !== 'leader')
     if (!isPartitioned) raft.tick()
     this.#reads.tick()
     this.#wake()
@@ -279,9 +303,9 @@ export class Node {
   }
 
   #failWith(error: Error): void {
-    if (this.hasFailed) return
+    if (this.#hasFailed) return
     this.#stopping = true
-    this.hasFailed = true
+    this.#hasFailed = true
     this.#ticker?.cancel()
     this.#reads.fail(new EtcdError('stopped'))
     this.#deps.onFatal(error)
@@ -293,7 +317,7 @@ export class Node {
    */
   #submit(tryPropose: () => boolean, conditions: ProposalConditions): void {
     if (this.#stopping) throw new EtcdError('stopped')
-    if (this.isDiskFull) throw new EtcdError('diskFull')
+    if (this.#isDiskFull) throw new EtcdError('diskFull')
     const isLeader = this.#deps.raft.role === 'leader'
     if (conditions.asLeader === true && !isLeader) throw new EtcdError('notLeader')
     // A follower forwards the proposal in the next iteration of its loop, and only if the caller is
@@ -314,7 +338,7 @@ export class Node {
     const now = this.#deps.clock.now()
     this.#queuedProposals = this.#queuedProposals.filter(({ tryPropose, deadlineMs, caller }) => {
       if (deadlineMs <= now || caller?.signal.aborted === true) return false
-      return this.leader === 0n || !tryPropose()
+      return this.#leader === 0n || !tryPropose()
     })
   }
 
@@ -324,7 +348,7 @@ export class Node {
     if (ready.softState) this.#onSoftState(ready.softState)
     this.#deliverReadStates(ready.readStates)
     const { messages } = ready
-    if (this.isLeader && messages.length > 0) send(messages)
+    if (this.#isLeader && messages.length > 0) send(messages)
     const { snapshot } = ready
     if (snapshot) await this.#retryWhileDiskFull(() => this.#deps.saveSnapshot(snapshot))
     const changesMembers = lastConfChangeIndex(ready.committedEntries) > this.#durableCommit
@@ -338,7 +362,7 @@ export class Node {
     if (ready.hardState) log.setHardState(ready.hardState)
     if (ready.entries.length > 0) log.append(ready.entries)
     const hasStalled = clock.now() - startedMs >= this.#options.requestTimeoutMs
-    if (!this.isLeader && messages.length > 0)
+    if (!this.#isLeader && messages.length > 0)
       send(hasStalled ? withoutProposals(messages) : messages)
     raft.advance(ready)
     this.#reads.startRound()
@@ -369,10 +393,10 @@ export class Node {
   async #applySnapshot(snapshot: Snapshot, entries: readonly Entry[]): Promise<void> {
     this.#deps.log.applySnapshot(snapshot)
     await this.#deps.applySnapshot(snapshot)
-    this.applied = snapshot.metadata?.index ?? this.applied
+    this.#applied = snapshot.metadata?.index ?? this.#applied
     this.#apply(entries)
-    this.#deps.onApplied(this.applied)
-    this.#reads.onApplied(this.applied)
+    this.#deps.onApplied(this.#applied)
+    this.#reads.onApplied(this.#applied)
   }
 
   /**
@@ -405,13 +429,13 @@ export class Node {
     for (;;) {
       try {
         await save()
-        this.isDiskFull = false
+        this.#isDiskFull = false
         if (this.#fullDiskLogThrottle.shouldLogRecovery()) logger.info('the log has room again')
         return
       } catch (error) {
         if (!isDiskFullError(error) || this.#stopping) throw error
-        if (!this.isDiskFull) {
-          this.isDiskFull = true
+        if (!this.#isDiskFull) {
+          this.#isDiskFull = true
           this.#reads.resend()
           this.#reads.startRound()
         }
@@ -428,17 +452,17 @@ export class Node {
     const last = entries.at(-1)
     if (last === undefined) return
     this.#deps.apply(entries)
-    this.applied = last.Index
+    this.#applied = last.Index
     this.#deps.onApplied(last.Index)
-    this.#reads.onApplied(this.applied)
+    this.#reads.onApplied(this.#applied)
   }
 
   #onSoftState({ leader, role }: SoftState): void {
-    this.isLeader = role === 'leader'
-    if (leader === this.leader) return
-    this.leader = leader
-    if (leader !== 0n) this.leadersSeen++
-    this.#deps.onLeader(leader, this.isLeader)
+    this.#isLeader = role === 'leader'
+    if (leader === this.#leader) return
+    this.#leader = leader
+    if (leader !== 0n) this.#leadersSeen++
+    this.#deps.onLeader(leader, this.#isLeader)
     // A ReadIndex request that was sent to the previous leader may have been lost with it.
     if (leader !== 0n) this.#reads.resend()
   }

@@ -33,7 +33,11 @@ export class RequestWait<T> {
    * because all have the same timeout.
    */
   readonly #waiters = new SortedIdMap<Waiter<T>>()
-  timedOutCount = 0
+  #timedOutCount = 0
+
+  get timedOutCount(): number {
+    return this.#timedOutCount
+  }
 
   /** The number of registered requests that have no outcome yet. */
   get size(): number {
@@ -75,7 +79,7 @@ export class RequestWait<T> {
   expire(nowMs: number, reason: (deadlineMs: number) => Error): void {
     for (const { id, deadlineMs } of this.#waiters.values()) {
       if (deadlineMs > nowMs) return
-      this.timedOutCount++
+      this.#timedOutCount++
       this.reject(id, reason(deadlineMs))
     }
   }

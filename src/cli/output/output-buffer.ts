@@ -24,7 +24,7 @@ export class OutputBuffer {
   readonly #quotesUnprintable: boolean
   readonly #decodedText: ValueRenderer | undefined
   #buffer = Buffer.allocUnsafe(initialBytes)
-  sizeBytes = 0
+  #sizeBytes = 0
 
   constructor({ hex, quotesUnprintable = false, decodedText }: OutputBufferOptions) {
     this.#isHex = hex
@@ -32,10 +32,14 @@ export class OutputBuffer {
     this.#decodedText = decodedText
   }
 
+  get sizeBytes(): number {
+    return this.#sizeBytes
+  }
+
   text(text: string): this {
     // A UTF-16 code unit never takes more than three bytes in UTF-8.
     this.#reserve(text.length * 3)
-    this.sizeBytes += this.#buffer.write(text, this.sizeBytes)
+    this.#sizeBytes += this.#buffer.write(text, this.#sizeBytes)
     return this
   }
 
@@ -45,14 +49,14 @@ export class OutputBuffer {
    */
   ascii(text: string): this {
     this.#reserve(text.length)
-    for (let i = 0; i < text.length; i++) this.#buffer[this.sizeBytes++] = text.charCodeAt(i)
+    for (let i = 0; i < text.length; i++) this.#buffer[this.#sizeBytes++] = text.charCodeAt(i)
     return this
   }
 
   bytes(bytes: Uint8Array): this {
     this.#reserve(bytes.length)
-    this.#buffer.set(bytes, this.sizeBytes)
-    this.sizeBytes += bytes.length
+    this.#buffer.set(bytes, this.#sizeBytes)
+    this.#sizeBytes += bytes.length
     return this
   }
 
@@ -60,7 +64,7 @@ export class OutputBuffer {
   line(bytes: Uint8Array): this {
     this.keyOrValue(bytes)
     this.#reserve(1)
-    this.#buffer[this.sizeBytes++] = lineFeed
+    this.#buffer[this.#sizeBytes++] = lineFeed
     return this
   }
 
@@ -74,10 +78,10 @@ export class OutputBuffer {
     }
     this.#reserve(to - from + 1)
     const buffer = this.#buffer
-    let end = this.sizeBytes
+    let end = this.#sizeBytes
     for (let offset = from; offset < to; offset++) buffer[end++] = bytes[offset] ?? 0
     buffer[end++] = lineFeed
-    this.sizeBytes = end
+    this.#sizeBytes = end
     return this
   }
 
@@ -92,13 +96,13 @@ export class OutputBuffer {
     if (!this.#isHex)
       return this.#quotesUnprintable ? this.text(displayText(bytes)) : this.bytes(bytes)
     this.#reserve(bytes.length * 4)
-    this.sizeBytes = writeHex(bytes, { from: 0, to: bytes.length }, this.#buffer, this.sizeBytes)
+    this.#sizeBytes = writeHex(bytes, { from: 0, to: bytes.length }, this.#buffer, this.#sizeBytes)
     return this
   }
 
   /** Returns the contents. The view stays valid, but nothing may be appended afterward. */
   finish(): Buffer {
-    return this.#buffer.subarray(0, this.sizeBytes)
+    return this.#buffer.subarray(0, this.#sizeBytes)
   }
 
   /**
@@ -107,15 +111,15 @@ export class OutputBuffer {
    */
   take(): Buffer {
     const contents = this.finish()
-    this.sizeBytes = 0
+    this.#sizeBytes = 0
     return contents
   }
 
   #reserve(bytes: number): void {
-    const requiredBytes = this.sizeBytes + bytes
+    const requiredBytes = this.#sizeBytes + bytes
     if (requiredBytes <= this.#buffer.length) return
     const grownBuffer = Buffer.allocUnsafe(Math.max(requiredBytes, this.#buffer.length * 2))
-    this.#buffer.copy(grownBuffer, 0, 0, this.sizeBytes)
+    this.#buffer.copy(grownBuffer, 0, 0, this.#sizeBytes)
     this.#buffer = grownBuffer
   }
 }

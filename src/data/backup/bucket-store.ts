@@ -175,7 +175,7 @@ export class BucketStore implements Store {
  */
 class UploadedFile implements AppendOnlyFile {
   readonly name: string
-  size = 0
+  #size = 0
   readonly #upload: Upload
   #isUploaded = false
 
@@ -184,9 +184,13 @@ class UploadedFile implements AppendOnlyFile {
     this.#upload = upload
   }
 
+  get size(): number {
+    return this.#size
+  }
+
   async append(parts: readonly Uint8Array[]): Promise<void> {
     await this.#upload.append(parts)
-    for (const { length } of parts) this.size += length
+    for (const { length } of parts) this.#size += length
   }
 
   async sync(): Promise<void> {

@@ -67,8 +67,7 @@ const diskFullRetryMs = 1000
 const historyIdBytes = 8
 
 export class Journal {
-  /** Undefined until the first history is started. */
-  position: BackupPosition | undefined
+  #position: BackupPosition | undefined
   /** Finished files that may not have a `KeyIndex` yet. */
   readonly unindexed: FinishedFile[]
   readonly #deps: JournalDeps
@@ -97,8 +96,13 @@ export class Journal {
   private constructor(deps: JournalDeps, chain: Chain, position: BackupPosition | undefined) {
     this.#deps = deps
     this.#writer = new ChainWriter(deps.store, chain, deps.clock.wall)
-    this.position = position
+    this.#position = position
     this.unindexed = recentFiles(chain)
+  }
+
+  /** Undefined until the first history is started. */
+  get position(): BackupPosition | undefined {
+    return this.#position
   }
 
   /** The progress that readers can see now, or undefined before the first revision sample. */
@@ -161,7 +165,7 @@ export class Journal {
       this.#checksums = checksumsAfter(this.#checksums, changes)
       this.#isRevisionComplete = isComplete
       const advance = isComplete && { last: this.#writer.lastRevision, checksums: this.#checksums }
-      this.position = { ...position, ...advance, changedBytes }
+      this.#position = { ...position, ...advance, changedBytes }
       await this.#rotateIfDue()
     })
   }
@@ -171,7 +175,7 @@ export class Journal {
       if (!this.#isRevisionComplete) return
       await this.#retryWhileFull(() => this.#writer.appendSample(sample))
       const position = { ...this.#requiredPosition, sample }
-      this.position = position
+      this.#position = position
       const previous = this.#pendingProgress.at(-1)?.progress ?? this.#progress
       const reached = sample.revision <= position.last ? sample : previous?.reached
       if (this.#pendingProgress.length === maxPendingProgress) this.#pendingProgress.pop()
@@ -206,7 +210,7 @@ export class Journal {
 
   /** Discards the position, so that the next `resume` starts a new history. */
   abandonHistory(): void {
-    this.position = undefined
+    this.#position = undefined
   }
 
   close(): Promise<void> {
@@ -214,8 +218,8 @@ export class Journal {
   }
 
   get #requiredPosition(): BackupPosition {
-    if (this.position === undefined) throw new Error('goOn() comes first')
-    return this.position
+    if (this.#position === undefined) throw new Error('goOn() comes first')
+    return this.#position
   }
 
   async #rotateIfDue(): Promise<void> {
@@ -246,7 +250,7 @@ export class Journal {
     this.#hasOpenSegment = true
     this.#isRevisionComplete = true
     this.#pendingSnapshot = undefined
-    this.position = snapshot ? { ...position, snapshot, changedBytes: 0 } : position
+    this.#position = snapshot ? { ...position, snapshot, changedBytes: 0 } : position
   }
 
   #enqueue<T>(task: () => Promise<T>): Promise<T> {
@@ -254,7 +258,7 @@ export class Journal {
       const { position } = this
       if (error instanceof LostWritesError) {
         // The revision that the checksums describe may have been lost too.
-        this.position = position && {
+        this.#position = position && {
           ...position,
           last: this.#writer.lastRevision,
           checksums: undefined,

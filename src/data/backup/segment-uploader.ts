@@ -38,9 +38,8 @@ const retryDelayMs = 2000
 
 export class SegmentUploader implements AppendOnlyFile {
   readonly name: string
-  size = 0
-  /** The number of bytes that have reached the bucket. */
-  uploadedSize = 0
+  #size = 0
+  #uploadedSize = 0
   readonly #bucket: Bucket
   readonly #keyPrefix: string
   readonly #options: UploadOptions
@@ -58,11 +57,20 @@ export class SegmentUploader implements AppendOnlyFile {
     this.#options = options
   }
 
+  get size(): number {
+    return this.#size
+  }
+
+  /** The number of bytes that have reached the bucket. */
+  get uploadedSize(): number {
+    return this.#uploadedSize
+  }
+
   async append(parts: readonly Uint8Array[]): Promise<void> {
     if (this.#failure !== undefined) throw this.#failure
     const bytes = Buffer.concat(parts)
     this.#pending.push(bytes)
-    this.size += bytes.length
+    this.#size += bytes.length
     const { clock, intervalMs } = this.#options
     this.#timer ??= clock.after(intervalMs, () => void this.sync().catch(() => {}))
   }
@@ -103,12 +111,12 @@ export class SegmentUploader implements AppendOnlyFile {
         size += this.#pending[count]?.length ?? 0
       }
       const bytes = Buffer.concat(this.#pending.splice(0, count))
-      const start = this.uploadedSize
+      const start = this.#uploadedSize
       await this.#withRetry(() =>
         this.#bucket.write(this.#objectKey(start), bytes, { ifAbsent: true }),
       )
       this.#uploadedParts.push({ start, bytes, mergeCount: 0 })
-      this.uploadedSize += bytes.length
+      this.#uploadedSize += bytes.length
       await this.#mergeIfDue()
     }
   }

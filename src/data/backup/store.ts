@@ -82,7 +82,7 @@ export function folderStore(folder: string, files: Files): Store {
 
 class LocalAppendOnlyFile implements AppendOnlyFile {
   readonly name: string
-  size = 0
+  #size = 0
   readonly #handle: FileHandle
   readonly #syncDirectory: () => Promise<void>
   #isDirectorySynced = false
@@ -93,9 +93,13 @@ class LocalAppendOnlyFile implements AppendOnlyFile {
     this.#syncDirectory = syncDirectory
   }
 
+  get size(): number {
+    return this.#size
+  }
+
   async append(chunks: readonly Uint8Array[]): Promise<void> {
-    await this.#handle.write(chunks, this.size)
-    for (const { length } of chunks) this.size += length
+    await this.#handle.write(chunks, this.#size)
+    for (const { length } of chunks) this.#size += length
   }
 
   async sync(): Promise<void> {

@@ -155,15 +155,27 @@ class ExportIndexer {
   readonly #name: string
   readonly index: IndexEntry[] = []
   readonly ttls = new Map<bigint, number | undefined>()
-  directory: KeyDirectory = { prefix: Buffer.alloc(0), separator: Buffer.from('/') }
-  revision = 0
-  count = 0
+  #directory: KeyDirectory = { prefix: Buffer.alloc(0), separator: Buffer.from('/') }
+  #revision = 0
+  #count = 0
   #header: Fields | undefined
   #endCount: unknown
   #lastKey: Buffer | undefined
 
   constructor(name: string) {
     this.#name = name
+  }
+
+  get directory(): KeyDirectory {
+    return this.#directory
+  }
+
+  get revision(): number {
+    return this.#revision
+  }
+
+  get count(): number {
+    return this.#count
   }
 
   add({ position, rows }: RowBatch): void {
@@ -184,8 +196,8 @@ class ExportIndexer {
 
   #readHeader(header: Fields): void {
     this.#header = validateHeader(header, this.#name)
-    this.directory = headerDirectory(header)
-    this.revision = headerRevision(header)
+    this.#directory = headerDirectory(header)
+    this.#revision = headerRevision(header)
   }
 
   #addKey(row: Row): Buffer {
@@ -194,13 +206,13 @@ class ExportIndexer {
     if (this.#lastKey !== undefined && this.#lastKey.compare(key) >= 0) {
       throw lineError(this.#name, line, 'the keys are not in order, or one is there twice')
     }
-    if (!isInDirectory(key, this.directory))
+    if (!isInDirectory(key, this.#directory))
       throw lineError(this.#name, line, 'the key is not below the prefix')
     if (!hasBytes(fields, 'value')) throw lineError(this.#name, line, missingValueMessage(fields))
     const lease = rowLease(fields)
     if (lease !== 0n) this.ttls.set(lease, typeof fields.ttl === 'number' ? fields.ttl : undefined)
     this.#lastKey = key
-    this.count++
+    this.#count++
     return key
   }
 
@@ -211,9 +223,9 @@ class ExportIndexer {
   finish(): this {
     if (this.#header === undefined) throw new SourceError(`${this.#name} is empty`)
     const { count } = this.#header
-    const countText = `it has ${this.count} keys`
+    const countText = `it has ${this.#count} keys`
     let problem: string
-    if (count !== this.count) problem = `${countText} of ${String(count)}`
+    if (count !== this.#count) problem = `${countText} of ${String(count)}`
     else if (this.#endCount === undefined) problem = 'its last line is missing'
     else if (this.#endCount !== count)
       problem = `${countText}, and its last line counts ${String(this.#endCount)}`

@@ -24,7 +24,7 @@ const utf8 = new TextDecoder()
 const base64Tag = 22n
 
 class CborReader {
-  offset = 0
+  #offset = 0
   readonly #view: DataView
   readonly #bytes: Uint8Array
 
@@ -33,9 +33,13 @@ class CborReader {
     this.#view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
   }
 
+  get offset(): number {
+    return this.#offset
+  }
+
   readItem(depth: number): Json {
     if (depth > depthMax) throw new RangeError(`an object nested deeper than ${depthMax} levels`)
-    const initialByte = this.#view.getUint8(this.offset++)
+    const initialByte = this.#view.getUint8(this.#offset++)
     const [majorType, additionalInfo] = [initialByte >> 5, initialByte & 0x1f]
     if (majorType === 7) return this.#readSimple(additionalInfo)
     const argument = this.#readArgument(additionalInfo)
@@ -56,17 +60,17 @@ class CborReader {
   }
 
   #readTagged(tag: bigint, depth: number): Json {
-    const majorType = this.#view.getUint8(this.offset) >> 5
+    const majorType = this.#view.getUint8(this.#offset) >> 5
     if (tag !== base64Tag || majorType !== 2) return this.readItem(depth + 1)
-    const size = this.#readArgument(this.#view.getUint8(this.offset++) & 0x1f)
+    const size = this.#readArgument(this.#view.getUint8(this.#offset++) & 0x1f)
     return Buffer.from(this.#readBytes(size)).toString('base64')
   }
 
   #readSimple(additionalInfo: number): Json {
     if (additionalInfo === 20 || additionalInfo === 21) return additionalInfo === 21
     if (additionalInfo === 22 || additionalInfo === 23) return null
-    const offset = this.offset
-    this.offset += additionalInfo === 25 ? 2 : additionalInfo === 26 ? 4 : 8
+    const offset = this.#offset
+    this.#offset += additionalInfo === 25 ? 2 : additionalInfo === 26 ? 4 : 8
     if (additionalInfo === 25) return decodeFloat16(this.#view.getUint16(offset))
     if (additionalInfo === 26) return this.#view.getFloat32(offset)
     if (additionalInfo === 27) return this.#view.getFloat64(offset)
@@ -75,8 +79,8 @@ class CborReader {
 
   #readArgument(additionalInfo: number): bigint {
     if (additionalInfo < 24) return BigInt(additionalInfo)
-    const offset = this.offset
-    this.offset += 2 ** (additionalInfo - 24)
+    const offset = this.#offset
+    this.#offset += 2 ** (additionalInfo - 24)
     if (additionalInfo === 24) return BigInt(this.#view.getUint8(offset))
     if (additionalInfo === 25) return BigInt(this.#view.getUint16(offset))
     if (additionalInfo === 26) return BigInt(this.#view.getUint32(offset))
@@ -85,10 +89,10 @@ class CborReader {
   }
 
   #readBytes(size: bigint): Uint8Array {
-    const from = this.offset
-    this.offset += Number(size)
-    if (this.offset > this.#bytes.length) throw new RangeError('the object was cut')
-    return this.#bytes.subarray(from, this.offset)
+    const from = this.#offset
+    this.#offset += Number(size)
+    if (this.#offset > this.#bytes.length) throw new RangeError('the object was cut')
+    return this.#bytes.subarray(from, this.#offset)
   }
 }
 

@@ -76,10 +76,14 @@ export class StreamingDigest {
    * The last bytes received, at most 32. They are not hashed yet, because they may be the digest.
    */
   #tail: Buffer = Buffer.alloc(0)
-  sizeBytes = 0
+  #sizeBytes = 0
+
+  get sizeBytes(): number {
+    return this.#sizeBytes
+  }
 
   update(data: Uint8Array): void {
-    this.sizeBytes += data.length
+    this.#sizeBytes += data.length
     if (data.length >= digestSize) {
       this.#hash.update(this.#tail)
       this.#hash.update(data.subarray(0, data.length - digestSize))
@@ -94,7 +98,7 @@ export class StreamingDigest {
 
   /** Returns the computed and the stored digest. Call it once, at the end of the stream. */
   end(): { computed: Buffer; stored: Buffer | undefined } {
-    const stored = hasDigest(this.sizeBytes) ? this.#tail : undefined
+    const stored = hasDigest(this.#sizeBytes) ? this.#tail : undefined
     return { computed: this.#hash.digest(), stored }
   }
 }

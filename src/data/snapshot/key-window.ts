@@ -61,8 +61,7 @@ const slotLoadMax = 0.75
 
 export class KeyWindow implements Interval {
   readonly from: Buffer
-  /** The first key after the window, or undefined if the window has no upper bound. */
-  end: Buffer | undefined
+  #end: Buffer | undefined
   /** Holds, for each entry, its key followed by the record's fields other than key and value. */
   readonly #slab: Buffer
   /** The offset of each entry in `#slab`, followed by the offset for the next entry. */
@@ -85,7 +84,7 @@ export class KeyWindow implements Interval {
   constructor({ from, end }: Interval, options: WindowOptions) {
     const { bytesMax, recordsMax, keepsDeleted = false } = options
     this.from = from
-    this.end = end
+    this.#end = end
     // Pages that are never written take no physical memory.
     this.#slab = Buffer.allocUnsafeSlow(bytesMax)
     this.#starts = new Uint32Array(recordsMax + 1)
@@ -99,12 +98,17 @@ export class KeyWindow implements Interval {
     this.#slots = new Uint32Array(2 ** Math.ceil(Math.log2(recordsMax / slotLoadMax + 1)))
   }
 
+  /** The first key after the window, or undefined if the window has no upper bound. */
+  get end(): Buffer | undefined {
+    return this.#end
+  }
+
   /**
    * Returns whether `key` lies in the window, so that the filled window can list the keys from
    * there on.
    */
   contains(key: Buffer): boolean {
-    const isPastEnd = this.end !== undefined && Buffer.compare(key, this.end) >= 0
+    const isPastEnd = this.#end !== undefined && Buffer.compare(key, this.#end) >= 0
     return Buffer.compare(key, this.from) >= 0 && !isPastEnd
   }
 
@@ -115,12 +119,12 @@ export class KeyWindow implements Interval {
     if (!isInInterval(bytes, key, this)) return
     parseRecord(bytes, key, end)
     const size = key.end - key.start + parsed.restSize
-    const previousEnd = this.end
+    const previousEnd = this.#end
     while (this.#count === this.#sizes.length || this.#usedBytes + size > this.#slab.length) {
       if (this.#count < 2) throw new RangeError(`a key of ${key.end - key.start} bytes is too long`)
       this.#shrink()
     }
-    if (this.end !== previousEnd && !isInInterval(bytes, key, this)) return
+    if (this.#end !== previousEnd && !isInInterval(bytes, key, this)) return
     const slot = isDeletion ? -1 : this.#findSlot(bytes)
     let at = slot < 0 ? -1 : (this.#slots[slot] as number) - 1
     if (at >= 0 && parsed.restSize === this.#restSize(at)) {
@@ -274,7 +278,7 @@ export class KeyWindow implements Interval {
     if (isFull && survivors.length > 1) {
       const half = survivors.length >>> 1
       const first = survivors[half] ?? 0
-      this.end = Buffer.from(this.#slab.subarray(this.#starts[first], this.#keyEnds[first]))
+      this.#end = Buffer.from(this.#slab.subarray(this.#starts[first], this.#keyEnds[first]))
       survivors = survivors.subarray(0, half)
     }
     this.#sorted = undefined

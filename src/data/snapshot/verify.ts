@@ -106,15 +106,19 @@ function digestFinding({ stored, computed, contentBytes }: DigestResult) {
 
 class FindingCollector {
   readonly findings: SnapshotFinding[] = []
-  count = 0
+  #count = 0
   readonly #file: string
 
   constructor(file: string) {
     this.#file = file
   }
 
+  get count(): number {
+    return this.#count
+  }
+
   add(offset: number, what: string): void {
-    this.count++
+    this.#count++
     if (this.findings.length < findingsMax) this.findings.push({ file: this.#file, offset, what })
   }
 
@@ -122,7 +126,7 @@ class FindingCollector {
    * Inserts a finding at `index`, before those that were added while it was still being determined.
    */
   insert(index: number, { offset, what }: { offset: number; what: string }): void {
-    this.count++
+    this.#count++
     this.findings.splice(index, 0, { file: this.#file, offset, what })
     this.findings.splice(findingsMax)
   }
@@ -138,7 +142,7 @@ class FindingCollector {
 
   /** Counts findings whose details were not kept. */
   addOmitted(count: number): void {
-    this.count += count
+    this.#count += count
   }
 }
 

@@ -25,7 +25,7 @@ export function writeField(
   start = writeVarint(target, start, size)
   if (size > loopCopyBytesMax) target.set(bytes, start)
   // `i < size`, so the byte exists.
-  else for (let i = 0; i < size; i++) target[start + i] = bytes[i] as number 
+  else for (let i = 0; i < size; i++) target[start + i] = bytes[i] as number
   return start + size
 }
 

@@ -19,14 +19,18 @@ export class SortedIdMap<Item> {
   #items: (Item | undefined)[] = []
   /** The number of slots in use, including gaps. All later items are undefined. */
   #usedSlots = 0
-  size = 0
+  #size = 0
+
+  get size(): number {
+    return this.#size
+  }
 
   /** Adds an item. `id` must be greater than every ID in the map. */
   add(id: number, item: Item): void {
-    if (this.#usedSlots >= 2 * this.size + toleratedGaps) this.#compact()
+    if (this.#usedSlots >= 2 * this.#size + toleratedGaps) this.#compact()
     this.#ids[this.#usedSlots] = id
     this.#items[this.#usedSlots++] = item
-    this.size++
+    this.#size++
   }
 
   get(id: number): Item | undefined {
@@ -40,7 +44,7 @@ export class SortedIdMap<Item> {
     const item = index < 0 ? undefined : this.#items[index]
     if (item === undefined) return undefined
     this.#items[index] = undefined
-    if (--this.size === 0) this.clear()
+    if (--this.#size === 0) this.clear()
     while (this.#usedSlots > 0 && this.#items[this.#usedSlots - 1] === undefined) this.#usedSlots--
     return item
   }
@@ -51,9 +55,9 @@ export class SortedIdMap<Item> {
   }
 
   clear(): void {
-    if (this.size > 0) this.#items.fill(undefined)
+    if (this.#size > 0) this.#items.fill(undefined)
     this.#usedSlots = 0
-    this.size = 0
+    this.#size = 0
     if (this.#items.length <= maxRetainedSlots) return
     this.#ids = []
     this.#items = []

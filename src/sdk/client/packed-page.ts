@@ -26,10 +26,10 @@ const spareBytes = 128
 export class Page<T> {
   /** The prefix that all keys of the page share. */
   readonly prefix: string
-  bytes: Buffer
+  #bytes: Buffer
   /** The total size of the heads, which is also the offset of the first body. */
   headBytes: number
-  usedBytes: number
+  #usedBytes: number
   count: number
   readonly values: T[]
 
@@ -38,12 +38,20 @@ export class Page<T> {
     const size = (parts: Buffer[]) => parts.reduce((sum, { length }) => sum + length, 0)
     this.prefix = prefix
     this.headBytes = size(heads)
-    this.usedBytes = this.headBytes + size(bodies)
-    this.bytes = Buffer.allocUnsafeSlow(this.usedBytes)
+    this.#usedBytes = this.headBytes + size(bodies)
+    this.#bytes = Buffer.allocUnsafeSlow(this.#usedBytes)
     this.count = heads.length
     this.values = values
     let offset = 0
-    for (const part of [...heads, ...bodies]) offset += part.copy(this.bytes, offset)
+    for (const part of [...heads, ...bodies]) offset += part.copy(this.#bytes, offset)
+  }
+
+  get bytes(): Buffer {
+    return this.#bytes
+  }
+
+  get usedBytes(): number {
+    return this.#usedBytes
   }
 
   find(byteKey: string): PageCursor<T> | undefined {
@@ -70,7 +78,7 @@ export class Page<T> {
   }
 
   end(): PageCursor<T> {
-    return new PageCursor(this, this.count, this.headBytes, this.usedBytes)
+    return new PageCursor(this, this.count, this.headBytes, this.#usedBytes)
   }
 
   /** Copies the entries with indexes in [`from`, `to`) into a new page. */
@@ -81,7 +89,7 @@ export class Page<T> {
     for (; cursor.index < to; cursor.next()) {
       heads.push(encodeHead(cursor.byteKey.slice(prefix.length), cursor.bodyBytes))
     }
-    const bodies = this.bytes.subarray(bodyFrom, cursor.bodyFrom)
+    const bodies = this.#bytes.subarray(bodyFrom, cursor.bodyFrom)
     return new Page(prefix, heads, [bodies], this.values.slice(from, to))
   }
 
@@ -91,15 +99,15 @@ export class Page<T> {
 
   /** Resizes the byte range [`from`, `to`) to `size` bytes, moving the bytes after it. */
   resizeRange(from: number, to: number, size: number): void {
-    const oldBytes = this.bytes
-    const end = this.usedBytes
-    this.usedBytes += size - (to - from)
-    const capacity = this.usedBytes + (this.usedBytes >>> 3) + spareBytes
-    if (this.usedBytes > oldBytes.length || capacity < oldBytes.length / 2) {
-      this.bytes = Buffer.allocUnsafeSlow(capacity)
-      oldBytes.copy(this.bytes, 0, 0, from)
+    const oldBytes = this.#bytes
+    const end = this.#usedBytes
+    this.#usedBytes += size - (to - from)
+    const capacity = this.#usedBytes + (this.#usedBytes >>> 3) + spareBytes
+    if (this.#usedBytes > oldBytes.length || capacity < oldBytes.length / 2) {
+      this.#bytes = Buffer.allocUnsafeSlow(capacity)
+      oldBytes.copy(this.#bytes, 0, 0, from)
     } else if (size === to - from) return
-    oldBytes.copy(this.bytes, from + size, to, end)
+    oldBytes.copy(this.#bytes, from + size, to, end)
   }
 }
 

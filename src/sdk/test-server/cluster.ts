@@ -199,8 +199,8 @@ const fastTestConfig: Partial<ServerConfig> = {
 class Member implements ClusterMember {
   readonly name: string
   readonly endpoint: string
-  id: bigint | undefined
-  server: Server | undefined
+  #id: bigint | undefined
+  #server: Server | undefined
   /** Set by the cluster to apply the current partitions to a newly started server. */
   onStarted: () => void = () => {}
   readonly #config: ServerConfig
@@ -216,18 +216,26 @@ class Member implements ClusterMember {
     this.#platform = platform
   }
 
+  get id(): bigint | undefined {
+    return this.#id
+  }
+
+  get server(): Server | undefined {
+    return this.#server
+  }
+
   get isRunning(): boolean {
-    return this.server !== undefined
+    return this.#server !== undefined
   }
 
   start(): Promise<void> {
     const startAbort = new AbortController()
     this.#startAbort = startAbort
     return this.#enqueue(async () => {
-      if (this.server !== undefined) throw new Error(`start() of ${this.name}, which is running`)
+      if (this.#server !== undefined) throw new Error(`start() of ${this.name}, which is running`)
       const serverOptions = { stopGraceMs: 0, isBackground: true, signal: startAbort.signal }
-      this.server = await startServer(this.#config, this.#platform, serverOptions)
-      this.id = this.server.memberId
+      this.#server = await startServer(this.#config, this.#platform, serverOptions)
+      this.#id = this.#server.memberId
       this.onStarted()
     })
   }
@@ -244,7 +252,7 @@ class Member implements ClusterMember {
     this.#startAbort?.abort()
     return this.#enqueue(async () => {
       const { server } = this
-      this.server = undefined
+      this.#server = undefined
       if (server !== undefined) await stopServer(server)
     })
   }

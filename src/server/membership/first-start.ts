@@ -113,8 +113,7 @@ interface FirstStartDeps {
 /** Queries the peers until it is known whether this member is new or has lost its data. */
 export class FirstStartCheck {
   readonly #deps: FirstStartDeps
-  /** True once the member is confirmed to be new. */
-  isNew = false
+  #isNew = false
   #isQuerying = false
   #isDone = false
   #seemsNew = false
@@ -122,6 +121,11 @@ export class FirstStartCheck {
 
   constructor(deps: FirstStartDeps) {
     this.#deps = deps
+  }
+
+  /** True once the member is confirmed to be new. */
+  get isNew(): boolean {
+    return this.#isNew
   }
 
   /**
@@ -146,7 +150,7 @@ export class FirstStartCheck {
       localMember && (await findPriorRun(localMember, membership.list(), fetchMembers))
     if (this.#isDone) return
     // A single member has no peer to query again.
-    const isConfirmed = this.#seemsNew || membership.size === 1 
+    const isConfirmed = this.#seemsNew || membership.size === 1
     if (priorRun === undefined || (priorRun === 'none' && !isConfirmed)) {
       log.debug('waiting for another member to say that this one is new')
       this.#seemsNew = priorRun === 'none'
@@ -159,7 +163,7 @@ export class FirstStartCheck {
     }
     this.#isDone = true
     if (priorRun !== 'none') return onDataLost(alreadyBootstrappedError(priorRun.id))
-    this.isNew = true
+    this.#isNew = true
     onNew()
   }
 }

@@ -39,7 +39,7 @@ export class Publication {
   /** Resolves when the member is ready. */
   readonly ready: Promise<void>
   readonly #deps: PublicationDeps
-  isReady = false
+  #isReady = false
   /** True if the attributes have been published through the log, or are being published. */
   #isPublishStarted = false
   #becomeReady: () => void = () => {}
@@ -48,10 +48,14 @@ export class Publication {
     this.#deps = deps
     this.ready = new Promise((resolve) => {
       this.#becomeReady = () => {
-        this.isReady = true
+        this.#isReady = true
         resolve()
       }
     })
+  }
+
+  get isReady(): boolean {
+    return this.#isReady
   }
 
   /**
@@ -61,7 +65,7 @@ export class Publication {
   attempt(clientUrls: readonly string[]): void {
     const { memberId: id, name, membership } = this.#deps
     if (membership.size === 1) {
-      if (this.isReady || membership.member(id) === undefined) return
+      if (this.#isReady || membership.member(id) === undefined) return
       membership.publish(id, { name, clientUrls })
       this.#onPublished(clientUrls)
       return

@@ -98,7 +98,7 @@ export class LateHeartbeatDetector {
   readonly #log: Log
   readonly #limitMs: number
   readonly #lastSentMs = new Map<bigint, number>()
-  count = 0
+  #count = 0
 
   /**
    * As in etcd, a heartbeat is late if it is sent more than two intervals after the previous one.
@@ -107,6 +107,10 @@ export class LateHeartbeatDetector {
     this.#clock = clock
     this.#log = log
     this.#limitMs = 2 * heartbeatIntervalMs
+  }
+
+  get count(): number {
+    return this.#count
   }
 
   onSend(messages: readonly Message[]): void {
@@ -120,7 +124,7 @@ export class LateHeartbeatDetector {
   }
 
   #onLate(to: bigint, exceededMs: number): void {
-    this.count++
+    this.#count++
     this.#log.warn(lateHeartbeatMessage, {
       to: formatMemberHex(to),
       'heartbeat-interval': formatMilliseconds(this.#limitMs / 2),

@@ -31,16 +31,20 @@ export class Histogram {
   readonly #bounds: readonly number[]
   readonly #counts: number[]
   #sum = 0
-  count = 0
+  #count = 0
 
   constructor(bounds: readonly number[]) {
     this.#bounds = bounds
     this.#counts = bounds.map(() => 0)
   }
 
+  get count(): number {
+    return this.#count
+  }
+
   observe(value: number): void {
     this.#sum += value
-    this.count++
+    this.#count++
     const bounds = this.#bounds
     let index = 0
     while (index < bounds.length && value > (bounds[index] as number)) index++
@@ -53,9 +57,9 @@ export class Histogram {
       cumulativeCount += this.#counts[index] ?? 0
       yield ['_bucket', { ...labels, le: formatGoNumber(bound) }, cumulativeCount]
     }
-    yield ['_bucket', { ...labels, le: '+Inf' }, this.count]
+    yield ['_bucket', { ...labels, le: '+Inf' }, this.#count]
     yield ['_sum', labels, this.#sum]
-    yield ['_count', labels, this.count]
+    yield ['_count', labels, this.#count]
   }
 }
 

@@ -90,14 +90,18 @@ export class ByteFeed {
   /** The total number of unconsumed bytes. */
   #bufferedBytes = 0
   #neededBytes: number
-  /** Whether the parser has finished. `rest()` returns the bytes that it did not consume. */
-  isDone: boolean
+  #isDone: boolean
 
   constructor(parser: ByteParser) {
     this.#parser = parser
     const { value, done } = parser.next()
     this.#neededBytes = value ?? 0
-    this.isDone = done === true
+    this.#isDone = done === true
+  }
+
+  /** Whether the parser has finished. `rest()` returns the bytes that it did not consume. */
+  get isDone(): boolean {
+    return this.#isDone
   }
 
   /**
@@ -107,10 +111,10 @@ export class ByteFeed {
   push(bytes: Buffer): void {
     this.#chunks.push(bytes)
     this.#bufferedBytes += bytes.length
-    while (!this.isDone && this.#bufferedBytes >= this.#neededBytes) {
+    while (!this.#isDone && this.#bufferedBytes >= this.#neededBytes) {
       const { value, done } = this.#parser.next(this.#take(this.#neededBytes))
       this.#neededBytes = value ?? 0
-      this.isDone = done === true
+      this.#isDone = done === true
     }
   }
 

@@ -61,11 +61,7 @@ export class Peer {
   readonly #readers: readonly StreamReader[]
   readonly #writers = new Map<StreamKind, StreamWriter>()
   #isReading = false
-  /**
-   * The clock time since which messages have flowed in both directions, or undefined while they do
-   * not.
-   */
-  activeSinceMs: number | undefined
+  #activeSinceMs: number | undefined
 
   constructor(id: bigint, pipeline: Pipeline, deps: PeerDeps) {
     this.#id = id
@@ -77,6 +73,14 @@ export class Peer {
     this.#prober = new Prober(context, agents)
     this.#readers = [this.#newReader('message'), this.#newReader('msgapp')]
     for (const reader of this.#readers) reader.start()
+  }
+
+  /**
+   * The clock time since which messages have flowed in both directions, or undefined while they do
+   * not.
+   */
+  get activeSinceMs(): number | undefined {
+    return this.#activeSinceMs
   }
 
   updateUrls(urls: readonly string[]): void {
@@ -178,8 +182,8 @@ export class Peer {
   #updateActivity(): void {
     const isActive = this.#isReading && this.#writers.has('message')
     this.#metrics.setActive(isActive)
-    if (!isActive) this.activeSinceMs = undefined
-    else this.activeSinceMs ??= this.#deps.clock.now()
+    if (!isActive) this.#activeSinceMs = undefined
+    else this.#activeSinceMs ??= this.#deps.clock.now()
   }
 
   #logFields(kind: StreamKind, side: 'reader' | 'writer') {

@@ -11,34 +11,54 @@ export class PeerMetrics {
   /** The number of connections that were closed because their data could not be parsed. */
   receivedFailures = 0
   readonly roundTripSeconds = new Histogram(exponentialBuckets(0.0001, 16))
-  /** Whether messages flow in both directions. */
-  isActive = false
-  disconnections = 0
+  #isActive = false
+  #disconnections = 0
   readonly snapshotsSent = new SnapshotMetrics()
   readonly snapshotsReceived = new SnapshotMetrics()
 
+  /** Whether messages flow in both directions. */
+  get isActive(): boolean {
+    return this.#isActive
+  }
+
+  get disconnections(): number {
+    return this.#disconnections
+  }
+
   setActive(isActive: boolean): void {
-    if (this.isActive && !isActive) this.disconnections++
-    this.isActive = isActive
+    if (this.#isActive && !isActive) this.#disconnections++
+    this.#isActive = isActive
   }
 }
 
 export class SnapshotMetrics {
-  inflight = 0
-  successes = 0
-  failures = 0
+  #inflight = 0
+  #successes = 0
+  #failures = 0
   readonly seconds = new Histogram(exponentialBuckets(0.1, 10))
+
+  get inflight(): number {
+    return this.#inflight
+  }
+
+  get successes(): number {
+    return this.#successes
+  }
+
+  get failures(): number {
+    return this.#failures
+  }
 
   /** Records the start of a transfer and returns the function to call when it ends. */
   start(startedMs: number): (endedMs: number, isSuccess: boolean) => void {
-    this.inflight++
+    this.#inflight++
     return (endedMs, isSuccess) => {
-      this.inflight--
+      this.#inflight--
       if (!isSuccess) {
-        this.failures++
+        this.#failures++
         return
       }
-      this.successes++
+      this.#successes++
       this.seconds.observe((endedMs - startedMs) / 1000)
     }
   }

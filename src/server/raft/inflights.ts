@@ -21,7 +21,7 @@ export class Inflights {
   readonly #limits: InflightLimits
   #ring: { lastIndex: number; bytes: number }[] = []
   #start = 0
-  count = 0
+  #count = 0
   #bytes = 0
 
   constructor(limits: InflightLimits) {
@@ -30,24 +30,28 @@ export class Inflights {
     this.#limits = limits
   }
 
+  get count(): number {
+    return this.#count
+  }
+
   get isFull(): boolean {
-    return this.count === this.#limits.countMax || this.#bytes >= this.#limits.bytesMax
+    return this.#count === this.#limits.countMax || this.#bytes >= this.#limits.bytesMax
   }
 
   /** Records an append that was sent. `lastIndex` must not decrease from one call to the next. */
   add(lastIndex: number, bytes: number): void {
-    assert(!this.isFull, `${this.count} appends are in flight, no room for ${lastIndex}`)
-    this.#ring[(this.#start + this.count) % this.#limits.countMax] = { lastIndex, bytes }
-    this.count++
+    assert(!this.isFull, `${this.#count} appends are in flight, no room for ${lastIndex}`)
+    this.#ring[(this.#start + this.#count) % this.#limits.countMax] = { lastIndex, bytes }
+    this.#count++
     this.#bytes += bytes
   }
 
   /** Frees every append whose last index is at most `index`. */
   freeUpTo(index: number): void {
     let oldest = this.#ring[this.#start]
-    while (this.count > 0 && oldest !== undefined && oldest.lastIndex <= index) {
+    while (this.#count > 0 && oldest !== undefined && oldest.lastIndex <= index) {
       this.#start = (this.#start + 1) % this.#limits.countMax
-      this.count--
+      this.#count--
       this.#bytes -= oldest.bytes
       oldest = this.#ring[this.#start]
     }
@@ -55,7 +59,7 @@ export class Inflights {
 
   reset(): void {
     this.#start = 0
-    this.count = 0
+    this.#count = 0
     this.#bytes = 0
   }
 }

@@ -237,7 +237,7 @@ function sendAppend(raft: Raft, to: bigint, progress: Progress, mode: AppendMode
 
 function sendSnapshot(raft: Raft, to: bigint, progress: Progress): boolean {
   // A snapshot is too costly to send to an inactive member.
-  if (!progress.recentActive) return false 
+  if (!progress.recentActive) return false
   const snapshot = raft.log.snapshot()
   if (!snapshot || !isContiguousWithLog(raft, snapshot)) {
     raft.trace?.(`has no snapshot for ${describeId(to)} yet`)

@@ -12,28 +12,40 @@ import type { Entry, Snapshot } from '../../protocol/etcd/gen/raft.js'
 import { sliceToBytes, snapshotMetadata } from './storage.js'
 
 export class Unstable {
-  snapshot: Snapshot | undefined
+  #snapshot: Snapshot | undefined
+  #offset: number
+  #entries: Entry[] = []
+
+  constructor(offset: number) {
+    this.#offset = offset
+  }
+
+  get snapshot(): Snapshot | undefined {
+    return this.#snapshot
+  }
+
   /**
    * The index of `entries[0]`, or of the next entry if `entries` is empty. All lower indexes are
    * stable.
    */
-  offset: number
-  entries: Entry[] = []
+  get offset(): number {
+    return this.#offset
+  }
 
-  constructor(offset: number) {
-    this.offset = offset
+  get entries(): Entry[] {
+    return this.#entries
   }
 
   /** Returns the last unstable index, or undefined if there are neither entries nor a snapshot. */
   lastIndex(): number | undefined {
-    if (this.entries.length > 0 || this.snapshot) return this.offset + this.entries.length - 1
+    if (this.#entries.length > 0 || this.#snapshot) return this.#offset + this.#entries.length - 1
     return undefined
   }
 
   term(index: number): number | undefined {
-    if (index >= this.offset) return this.entries[index - this.offset]?.Term
-    if (!this.snapshot) return undefined
-    const { index: snapshotIndex, term } = snapshotMetadata(this.snapshot)
+    if (index >= this.#offset) return this.#entries[index - this.#offset]?.Term
+    if (!this.#snapshot) return undefined
+    const { index: snapshotIndex, term } = snapshotMetadata(this.#snapshot)
     return index === snapshotIndex ? term : undefined
   }
 
@@ -43,22 +55,22 @@ export class Unstable {
    */
   slice(lo: number, hi: number, bytesMax: number): Entry[] {
     const { offset } = this
-    const end = offset + this.entries.length
+    const end = offset + this.#entries.length
     assert(offset <= lo && lo <= hi && hi <= end, `[${lo}, ${hi}) of unstable [${offset}, ${end})`)
-    return sliceToBytes(this.entries, { from: lo - offset, to: hi - offset }, bytesMax)
+    return sliceToBytes(this.#entries, { from: lo - offset, to: hi - offset }, bytesMax)
   }
 
   /** Appends entries, replacing any existing entries from the first new index on. */
   append(entries: readonly Entry[]): void {
     const first = entries[0]
     if (first === undefined) return
-    if (first.Index <= this.offset) {
-      this.offset = first.Index
-      this.entries = []
-    } else if (first.Index < this.offset + this.entries.length) {
-      this.entries = this.entries.slice(0, first.Index - this.offset)
+    if (first.Index <= this.#offset) {
+      this.#offset = first.Index
+      this.#entries = []
+    } else if (first.Index < this.#offset + this.#entries.length) {
+      this.#entries = this.#entries.slice(0, first.Index - this.#offset)
     }
-    for (const entry of entries) this.entries.push(entry)
+    for (const entry of entries) this.#entries.push(entry)
   }
 
   /**
@@ -69,18 +81,19 @@ export class Unstable {
    *     5(term 2) is reported as saved, but 5(term 3) still has to be written.
    */
   stableTo(index: number, term: number): void {
-    if (index < this.offset || this.term(index) !== term) return
-    this.entries = this.entries.slice(index - this.offset + 1)
-    this.offset = index + 1
+    if (index < this.#offset || this.term(index) !== term) return
+    this.#entries = this.#entries.slice(index - this.#offset + 1)
+    this.#offset = index + 1
   }
 
   stableSnapshotTo(index: number): void {
-    if (this.snapshot && snapshotMetadata(this.snapshot).index === index) this.snapshot = undefined
+    if (this.#snapshot && snapshotMetadata(this.#snapshot).index === index)
+      this.#snapshot = undefined
   }
 
   restore(snapshot: Snapshot): void {
-    this.snapshot = snapshot
-    this.offset = snapshotMetadata(snapshot).index + 1
-    this.entries = []
+    this.#snapshot = snapshot
+    this.#offset = snapshotMetadata(snapshot).index + 1
+    this.#entries = []
   }
 }

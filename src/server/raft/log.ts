@@ -20,8 +20,8 @@ interface EntryId {
 export class Log {
   readonly #storage: Storage
   readonly unstable: Unstable
-  committed: number
-  applied: number
+  #committed: number
+  #applied: number
 
   constructor(storage: Storage, initial: { commit: number; applied: number }) {
     const compactedIndex = storage.firstIndex() - 1
@@ -39,8 +39,16 @@ export class Log {
     this.unstable = new Unstable(last + 1)
     // A change of only the commit index is not synced to disk, so after a crash it may lag behind
     // the applied index. Applied entries are always committed.
-    this.committed = Math.max(commit, applied)
-    this.applied = applied
+    this.#committed = Math.max(commit, applied)
+    this.#applied = applied
+  }
+
+  get committed(): number {
+    return this.#committed
+  }
+
+  get applied(): number {
+    return this.#applied
   }
 
   firstIndex(): number {
@@ -94,8 +102,8 @@ export class Log {
     const first = entries[0]
     if (first === undefined) return
     // A plain assert() would build its message for every proposal.
-    if (first.Index <= this.committed) {
-      assert.fail(`entry ${first.Index} would replace a committed one (commit ${this.committed})`)
+    if (first.Index <= this.#committed) {
+      assert.fail(`entry ${first.Index} would replace a committed one (commit ${this.#committed})`)
     }
     this.unstable.append(entries)
   }
@@ -147,20 +155,20 @@ export class Log {
    */
   nextCommitted(bytesMax: number): Entry[] {
     if (!this.hasNextCommitted()) return []
-    const hi = Math.min(this.committed, this.stableIndex()) + 1
-    return this.#storage.entries(this.applied + 1, hi, bytesMax)
+    const hi = Math.min(this.#committed, this.stableIndex()) + 1
+    return this.#storage.entries(this.#applied + 1, hi, bytesMax)
   }
 
   hasNextCommitted(): boolean {
     return (
       this.unstable.snapshot === undefined &&
-      Math.min(this.committed, this.stableIndex()) > this.applied
+      Math.min(this.#committed, this.stableIndex()) > this.#applied
     )
   }
 
   hasUnappliedConfChange(bytesMax: number): boolean {
-    for (let lo = this.applied + 1; lo <= this.committed; ) {
-      const batch = this.#slice(lo, this.committed + 1, bytesMax)
+    for (let lo = this.#applied + 1; lo <= this.#committed; ) {
+      const batch = this.#slice(lo, this.#committed + 1, bytesMax)
       if (batch.some(({ Type }) => Type !== EntryType.EntryNormal)) return true
       lo += batch.length
     }
@@ -168,12 +176,12 @@ export class Log {
   }
 
   commitTo(index: number): void {
-    if (index <= this.committed) return
+    if (index <= this.#committed) return
     assert(
       index <= this.lastIndex(),
       `commit ${index} is beyond the end ${this.lastIndex()}: this log lost acknowledged entries`,
     )
-    this.committed = index
+    this.#committed = index
   }
 
   /**
@@ -182,15 +190,15 @@ export class Log {
    * because another leader could still replace it (Raft §5.4.2, figure 8).
    */
   maybeCommit(index: number, term: number): boolean {
-    if (index <= this.committed || this.term(index) !== term) return false
+    if (index <= this.#committed || this.term(index) !== term) return false
     this.commitTo(index)
     return true
   }
 
   appliedTo(index: number): void {
-    if (index <= this.applied) return
-    assert(index <= this.committed, `applied ${index} is beyond commit ${this.committed}`)
-    this.applied = index
+    if (index <= this.#applied) return
+    assert(index <= this.#committed, `applied ${index} is beyond commit ${this.#committed}`)
+    this.#applied = index
   }
 
   snapshot(): Snapshot | undefined {
@@ -199,7 +207,7 @@ export class Log {
 
   /** Replaces the whole log with a snapshot, which is persisted with the next `Ready`. */
   restore(snapshot: Snapshot): void {
-    this.committed = snapshotMetadata(snapshot).index
+    this.#committed = snapshotMetadata(snapshot).index
     this.unstable.restore(snapshot)
   }
 

@@ -19,14 +19,13 @@ export type ProgressState = 'probe' | 'replicate' | 'snapshot'
 export class Progress {
   /** The highest index known to be in the member's log. It never decreases within a term. */
   match = 0
-  /** The index of the next entry to send. Invariant: match < next <= lastIndex + 1. */
-  next: number
+  #next: number
   /**
    * The highest commit index sent to the member. It may be too low after a lost message, but is
    * never too high.
    */
   sentCommit = 0
-  state: ProgressState = 'probe'
+  #state: ProgressState = 'probe'
   /** The index of the snapshot being sent, or 0 outside the snapshot state. */
   pendingSnapshot = 0
   /** Whether the member has responded since the last quorum check. */
@@ -44,45 +43,54 @@ export class Progress {
     recentActive: boolean
     inflightLimits: InflightLimits
   }) {
-    this.next = initial.next
+    this.#next = initial.next
     this.isLearner = initial.isLearner
     this.recentActive = initial.recentActive
     this.inflights = new Inflights(initial.inflightLimits)
   }
 
+  /** The index of the next entry to send. Invariant: match < next <= lastIndex + 1. */
+  get next(): number {
+    return this.#next
+  }
+
+  get state(): ProgressState {
+    return this.#state
+  }
+
   get isPaused(): boolean {
-    return this.state === 'snapshot' || this.isFlowPaused
+    return this.#state === 'snapshot' || this.isFlowPaused
   }
 
   becomeProbe(): void {
     // After a successful snapshot transfer, the member has everything up to the snapshot's index.
-    const snapshotIndex = this.state === 'snapshot' ? this.pendingSnapshot : 0
+    const snapshotIndex = this.#state === 'snapshot' ? this.pendingSnapshot : 0
     this.#resetState('probe')
-    this.next = Math.max(this.match, snapshotIndex) + 1
-    this.sentCommit = Math.min(this.sentCommit, this.next - 1)
+    this.#next = Math.max(this.match, snapshotIndex) + 1
+    this.sentCommit = Math.min(this.sentCommit, this.#next - 1)
   }
 
   becomeReplicate(): void {
     this.#resetState('replicate')
-    this.next = this.match + 1
+    this.#next = this.match + 1
   }
 
   becomeSnapshot(index: number): void {
     this.#resetState('snapshot')
     this.pendingSnapshot = index
-    this.next = index + 1
+    this.#next = index + 1
     this.sentCommit = index
   }
 
   /** Records that an append with these entries, starting at `next`, was sent. */
   sentEntries(entries: readonly Entry[]): void {
-    if (this.state === 'probe') {
+    if (this.#state === 'probe') {
       if (entries.length > 0) this.isFlowPaused = true
       return
     }
     if (entries.length > 0) {
-      this.next += entries.length
-      this.inflights.add(this.next - 1, entriesBytes(entries))
+      this.#next += entries.length
+      this.inflights.add(this.#next - 1, entriesBytes(entries))
     }
     // With a full window this append acts as a probe, so pause until there is a response.
     this.isFlowPaused = this.inflights.isFull
@@ -90,7 +98,7 @@ export class Progress {
 
   /** Returns whether sending `commit` now could advance the member's commit index. */
   canRaiseCommit(commit: number): boolean {
-    return commit > this.sentCommit && this.sentCommit < this.next - 1
+    return commit > this.sentCommit && this.sentCommit < this.#next - 1
   }
 
   /**
@@ -99,7 +107,7 @@ export class Progress {
   acknowledge(index: number): boolean {
     if (index <= this.match) return false
     this.match = index
-    this.next = Math.max(this.next, index + 1)
+    this.#next = Math.max(this.#next, index + 1)
     this.isFlowPaused = false
     return true
   }
@@ -109,21 +117,21 @@ export class Progress {
    * which the logs may match. Returns false if the rejection is stale.
    */
   maybeDecreaseNext(rejectedIndex: number, hint: number): boolean {
-    if (this.state === 'replicate') {
+    if (this.#state === 'replicate') {
       if (rejectedIndex <= this.match) return false
-      this.next = this.match + 1
+      this.#next = this.match + 1
     } else {
       // Only one probe is outstanding at a time, so a response for any other index is stale.
-      if (this.next - 1 !== rejectedIndex) return false
-      this.next = Math.max(Math.min(rejectedIndex, hint + 1), this.match + 1)
+      if (this.#next - 1 !== rejectedIndex) return false
+      this.#next = Math.max(Math.min(rejectedIndex, hint + 1), this.match + 1)
       this.isFlowPaused = false
     }
-    this.sentCommit = Math.min(this.sentCommit, this.next - 1)
+    this.sentCommit = Math.min(this.sentCommit, this.#next - 1)
     return true
   }
 
   #resetState(state: ProgressState): void {
-    this.state = state
+    this.#state = state
     this.isFlowPaused = false
     this.pendingSnapshot = 0
     this.inflights.reset()

@@ -87,7 +87,7 @@ export class Raft {
   readonly log: Log
   readonly tracker: ProgressTracker
 
-  term: number
+  #term: number
   vote: bigint
   role: Role = 'follower'
   leader = noMember
@@ -98,11 +98,7 @@ export class Raft {
    */
   electionElapsed = 0
   heartbeatElapsed = 0
-  /**
-   * The election timeout in ticks. It is randomized at each change of role or term, so that members
-   * rarely campaign simultaneously.
-   */
-  electionTimeout = 0
+  #electionTimeout = 0
 
   messages: Message[] = []
   readStates: ReadState[] = []
@@ -123,9 +119,8 @@ export class Raft {
    */
   pendingConfIndex = 0
   uncommittedBytes = 0
-  readOnly = new ReadOnly()
-  /** Read-index requests that arrived before an entry of this term was committed. */
-  pendingReadIndexMessages: Message[] = []
+  #readOnly = new ReadOnly()
+  #pendingReadIndexMessages: Message[] = []
   /**
    * Whether new entries or a new commit index are waiting to be sent. They are broadcast once per
    * `Ready`, as a batch.
@@ -143,13 +138,34 @@ export class Raft {
     const { inflightMax: countMax, inflightBytesMax: bytesMax = Number.POSITIVE_INFINITY } = config
     this.tracker = new ProgressTracker({ countMax, bytesMax })
     this.tracker.setMembership(membershipFromConfState(confState), this.log.lastIndex())
-    this.term = hardState.term
+    this.#term = hardState.term
     this.vote = hardState.vote
     this.becomeFollower(hardState.term, noMember)
   }
 
+  get term(): number {
+    return this.#term
+  }
+
+  /**
+   * The election timeout in ticks. It is randomized at each change of role or term, so that members
+   * rarely campaign simultaneously.
+   */
+  get electionTimeout(): number {
+    return this.#electionTimeout
+  }
+
+  get readOnly(): ReadOnly {
+    return this.#readOnly
+  }
+
+  /** Read-index requests that arrived before an entry of this term was committed. */
+  get pendingReadIndexMessages(): Message[] {
+    return this.#pendingReadIndexMessages
+  }
+
   hardState(): HardState {
-    return { term: this.term, vote: this.vote, commit: this.log.committed }
+    return { term: this.#term, vote: this.vote, commit: this.log.committed }
   }
 
   /**
@@ -164,7 +180,7 @@ export class Raft {
       type: fields.type,
       to: fields.to,
       from: fields.from ?? this.id,
-      term: fields.term ?? this.term,
+      term: fields.term ?? this.#term,
       logTerm: fields.logTerm ?? 0,
       index: fields.index ?? 0,
       entries: fields.entries ?? [],
@@ -182,7 +198,7 @@ export class Raft {
    */
   forward(message: Message): void {
     const from = message.from === noMember ? this.id : message.from
-    const term = message.type === MessageType.MsgTransferLeader ? this.term : 0
+    const term = message.type === MessageType.MsgTransferLeader ? this.#term : 0
     this.send({ ...message, from, term, to: this.leader })
   }
 
@@ -195,21 +211,21 @@ export class Raft {
 
   /** Resets all per-role state for `term`, which is the current term or a later one. */
   reset(term: number): void {
-    assert(term >= this.term, `term would fall from ${this.term} to ${term}`)
-    if (term !== this.term) this.vote = noMember
-    this.term = term
+    assert(term >= this.#term, `term would fall from ${this.#term} to ${term}`)
+    if (term !== this.#term) this.vote = noMember
+    this.#term = term
     this.leader = noMember
     this.ownVote = undefined
     this.electionElapsed = 0
     this.heartbeatElapsed = 0
     const { electionTicks, random } = this.config
-    this.electionTimeout = electionTicks + random(electionTicks)
+    this.#electionTimeout = electionTicks + random(electionTicks)
     this.leadTransferee = noMember
     this.tracker.reset(this.log.lastIndex() + 1)
     this.pendingConfIndex = 0
     this.uncommittedBytes = 0
-    this.readOnly = new ReadOnly()
-    this.pendingReadIndexMessages = []
+    this.#readOnly = new ReadOnly()
+    this.#pendingReadIndexMessages = []
     this.isBroadcastDue = false
   }
 

@@ -76,8 +76,12 @@ export class MemoryStorage implements Storage {
   /** The index and term of the entry just before `#entries[0]`. */
   #lastCompacted = { index: 0, term: 0 }
   #entries: Entry[] = []
+  #bytes = 0
+
   /** The total size of `#entries`, as measured by `entriesBytes`. */
-  bytes = 0
+  get bytes(): number {
+    return this.#bytes
+  }
 
   initialState(): { hardState: HardState; confState: ConfState } {
     return { hardState: this.#hardState, confState: this.#confState }
@@ -111,7 +115,7 @@ export class MemoryStorage implements Storage {
 
   /** Returns the first index of the longest log suffix that fits in `bytesMax`. */
   tailWithin(bytesMax: number): number {
-    let remainingBytes = this.bytes
+    let remainingBytes = this.#bytes
     let offset = 0
     for (; remainingBytes > bytesMax; offset++) {
       const entry = this.#entries[offset]
@@ -140,11 +144,11 @@ export class MemoryStorage implements Storage {
       `entry ${first.Index} leaves a hole after ${this.lastIndex()}`,
     )
     if (keepCount < this.#entries.length) {
-      this.bytes -= entriesBytes(this.#entries.slice(keepCount))
+      this.#bytes -= entriesBytes(this.#entries.slice(keepCount))
       this.#entries = this.#entries.slice(0, keepCount)
     }
     for (const entry of entries) this.#entries.push(entry)
-    this.bytes += entriesBytes(entries)
+    this.#bytes += entriesBytes(entries)
   }
 
   /** Replaces all contents with a snapshot that was received from a leader or loaded from disk. */
@@ -154,7 +158,7 @@ export class MemoryStorage implements Storage {
     this.#confState = conf_state ?? emptyConfState()
     this.#lastCompacted = { index, term }
     this.#entries = []
-    this.bytes = 0
+    this.#bytes = 0
   }
 
   /** Records a snapshot of the state applied up to `index`, without truncating the log. */
@@ -177,7 +181,7 @@ export class MemoryStorage implements Storage {
       `compact to ${index}, log is [${this.firstIndex()}, ${this.lastIndex()}]`,
     )
     const count = index - this.#lastCompacted.index
-    this.bytes -= entriesBytes(this.#entries.slice(0, count))
+    this.#bytes -= entriesBytes(this.#entries.slice(0, count))
     this.#entries = this.#entries.slice(count)
     this.#lastCompacted = { index, term }
   }

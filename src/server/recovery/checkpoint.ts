@@ -127,12 +127,10 @@ function memberItems(membership: Membership): Item[] {
 
 function removedItems(membership: Membership): Item[] {
   return sortByKey(
-    membership
-      .removedIds()
-      .map((id) => ({
-        key: Buffer.from(schema.formatMemberHex(id)),
-        value: schema.removedMemberValue,
-      })),
+    membership.removedIds().map((id) => ({
+      key: Buffer.from(schema.formatMemberHex(id)),
+      value: schema.removedMemberValue,
+    })),
   )
 }
 

@@ -78,7 +78,7 @@ const itemOverheadBytes = 16
 
 export class StateFiles {
   readonly #deps: StateFilesDeps
-  index: SavedIndexes
+  #index: SavedIndexes
   /** What the database file contains, or undefined if that must be read from the file. */
   #savedFile: SavedFile | undefined
   /** True if the file appears to be damaged, in which case it is not appended to. */
@@ -86,12 +86,16 @@ export class StateFiles {
 
   constructor(deps: StateFilesDeps, index: SavedIndexes) {
     this.#deps = deps
-    this.index = index
+    this.#index = index
+  }
+
+  get index(): SavedIndexes {
+    return this.#index
   }
 
   /** Records that a snapshot from the leader at `index` has replaced all files. */
   jumpTo(index: number): void {
-    this.index = { database: index, snapshot: index }
+    this.#index = { database: index, snapshot: index }
     this.#savedFile = undefined
     this.#isDamaged = false
   }
@@ -142,9 +146,9 @@ export class StateFiles {
     const position = this.#deps.position()
     const confState = state.membership.confState()
     const tree = snapTree(state.membership)
-    if (position.index > this.index.database) {
+    if (position.index > this.#index.database) {
       await this.#saveDatabase(position, options)
-      this.index = { ...this.index, database: position.index }
+      this.#index = { ...this.#index, database: position.index }
     }
     if (!isSnapshot) return
     await this.#saveSnapshot({ ...position, confState, tree })
@@ -202,7 +206,7 @@ export class StateFiles {
     await wal.saveSnapshot({ index, term, confState })
     await wal.release(index)
     await purgeSnapFiles(snapDir, { files, log: logger })
-    this.index = { ...this.index, snapshot: index }
+    this.#index = { ...this.#index, snapshot: index }
   }
 }
 

@@ -112,7 +112,7 @@ export class WatchResponseEncoder {
     if (id.length > 0) {
       bytes[offset++] = idTag
       // `i` is less than the length.
-      for (let i = 0; i < id.length; i++) bytes[offset++] = id[i] as number 
+      for (let i = 0; i < id.length; i++) bytes[offset++] = id[i] as number
     }
     if (isFragment) {
       bytes[offset++] = fragmentTag

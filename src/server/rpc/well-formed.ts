@@ -196,7 +196,7 @@ function messageSchema(type: string): MessageSchema {
   if (cachedSchema !== undefined) return cachedSchema
   const fields: (FieldSchema | undefined)[] = []
   // Cache it before resolving its fields, because TxnRequest is recursive.
-  schemaCache.set(type, fields) 
+  schemaCache.set(type, fields)
   const fieldNumbers = numbers[type] ?? []
   for (const [index, [name, declaredType]] of Object.entries(messages[type] ?? {}).entries()) {
     fields[fieldNumbers[index] ?? 0] = fieldSchema(name, declaredType)

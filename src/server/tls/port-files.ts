@@ -42,8 +42,7 @@ export class PortFiles {
   readonly #names: PortFileNames
   readonly #deps: PortFilesDeps
   #contents: readonly Buffer[]
-  /** The certificates and keys from the last successful load. */
-  material: PortMaterial
+  #material: PortMaterial
   /**
    * The sequence number of the newest reload whose result was used. Concurrent reloads may finish
    * out of order.
@@ -61,7 +60,12 @@ export class PortFiles {
     this.#names = names
     this.#deps = deps
     this.#contents = contents
-    this.material = material
+    this.#material = material
+  }
+
+  /** The certificates and keys from the last successful load. */
+  get material(): PortMaterial {
+    return this.#material
   }
 
   /**
@@ -82,11 +86,11 @@ export class PortFiles {
     const reloadNumber = ++this.#reloadCount
     try {
       const contents = await readAll(this.#names, this.#deps.files)
-      if (reloadNumber < this.#lastAppliedReload) return this.material
+      if (reloadNumber < this.#lastAppliedReload) return this.#material
       this.#lastAppliedReload = reloadNumber
       if (contents.every((content, index) => this.#contents[index]?.equals(content)))
-        return this.material
-      this.material = parseMaterial(this.#names, contents)
+        return this.#material
+      this.#material = parseMaterial(this.#names, contents)
       this.#contents = contents
       this.#lastError = ''
       this.#deps.log.info('took new certificate files', { 'cert-file': this.#names.certFile })
@@ -97,7 +101,7 @@ export class PortFiles {
       }
       this.#lastError = message
     }
-    return this.material
+    return this.#material
   }
 }
 

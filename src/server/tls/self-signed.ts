@@ -25,7 +25,7 @@ export function createSelfSigned(
   const signedPart = sequence(
     derValue(0xa0, integer(Buffer.from([2]))), // X.509 version 3
     // The leading 1 keeps the serial number positive.
-    integer(Buffer.concat([Buffer.from([1]), serial])), 
+    integer(Buffer.concat([Buffer.from([1]), serial])),
     ecdsaWithSha256,
     distinguishedName,
     sequence(...validity),

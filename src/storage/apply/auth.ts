@@ -52,7 +52,7 @@ export function applyAuth(
     return { kind: 'login', login: auth.logIn({ user, tokenPrefix, index }) }
   }
   // Only etcd members log this request, and the member that received it sends the response.
-  if (request.auth_status) return doneResult 
+  if (request.auth_status) return doneResult
   if (request.auth_user_get || request.auth_role_get) return getUserOrRole(auth, request, identity)
   if (request.auth_user_list) return { kind: 'names', names: auth.userNames() }
   if (request.auth_role_list) return { kind: 'names', names: auth.roleNames() }

@@ -94,7 +94,7 @@ export class PasswordHasher {
       .then(() => runSteps(createSteps()))
       .finally(() => this.#queuedCount--)
     // The caller receives any error through the returned promise.
-    this.#queueTail = result.catch(() => {}) 
+    this.#queueTail = result.catch(() => {})
     return result
   }
 }

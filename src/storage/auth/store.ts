@@ -57,8 +57,7 @@ export class AuthStore {
   readonly tokens: TokenProvider
   readonly passwords: PasswordHasher
   #enabled: boolean | undefined
-  /** The auth revision, which starts at 1. */
-  revision = 1
+  #revision = 1
   #expiredLoginsIndex = 0
   readonly #users = new Map<string, User>()
   readonly #roles = new Map<string, Role>()
@@ -73,19 +72,24 @@ export class AuthStore {
     this.passwords = passwords
   }
 
+  /** The auth revision, which starts at 1. */
+  get revision(): number {
+    return this.#revision
+  }
+
   get isEnabled(): boolean {
     return this.#enabled === true
   }
 
   /** The identity for requests that the member itself makes. */
   get rootIdentity(): Identity | undefined {
-    return this.isEnabled ? { user: root, revision: this.revision } : undefined
+    return this.isEnabled ? { user: root, revision: this.#revision } : undefined
   }
 
   /** Replaces the whole state with the contents of the buckets. */
   restore({ enabled, revision, users, roles }: AuthRecords): void {
     this.#enabled = enabled
-    this.revision = Math.max(revision, 1)
+    this.#revision = Math.max(revision, 1)
     this.#users.clear()
     this.#roles.clear()
     this.#permissionCache.clear()
@@ -97,7 +101,7 @@ export class AuthStore {
   records(): AuthRecords {
     return {
       enabled: this.#enabled,
-      revision: this.revision,
+      revision: this.#revision,
       users: sortedByName(this.#users),
       roles: sortedByName(this.#roles),
     }
@@ -139,7 +143,7 @@ export class AuthStore {
     if (!this.isEnabled) throw new EtcdError('authNotEnabled')
     const user = this.#users.get(login.user)
     if (user === undefined || user.options?.no_password) throw new EtcdError('authFailed')
-    const appliedLogin = { ...login, revision: this.revision }
+    const appliedLogin = { ...login, revision: this.#revision }
     if (login.index > this.#expiredLoginsIndex) this.tokens.register(appliedLogin)
     return appliedLogin
   }
@@ -252,7 +256,7 @@ export class AuthStore {
   checkAccess(identity: Identity | undefined, access: Access, { key, end }: KeyInterval): void {
     if (!this.isEnabled) return
     if (identity === undefined) throw new EtcdError('userEmpty')
-    if (identity.revision < this.revision) throw new EtcdError('authOldRevision')
+    if (identity.revision < this.#revision) throw new EtcdError('authOldRevision')
     const user = this.#users.get(identity.user)
     if (user?.roles.includes(root)) return
     if (
@@ -318,7 +322,7 @@ export class AuthStore {
   }
 
   #bumpRevision(): void {
-    this.revision++
+    this.#revision++
     this.#permissionCache.clear()
   }
 }

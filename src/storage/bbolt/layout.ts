@@ -31,15 +31,19 @@ export type PlannedTree = { root: number } | { inlineSizeBytes: number }
 
 /** Allocates the page IDs of one file. The first two pages are the meta pages. */
 export class PageIdAllocator {
-  next: number
+  #next: number
 
   constructor(first = 2) {
-    this.next = first
+    this.#next = first
+  }
+
+  get next(): number {
+    return this.#next
   }
 
   allocate(pageCount: number): number {
-    const id = this.next
-    this.next += pageCount
+    const id = this.#next
+    this.#next += pageCount
     return id
   }
 }

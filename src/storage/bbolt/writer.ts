@@ -132,7 +132,7 @@ export async function writePages(
         pendingSync = handle.sync()
         // Prevent an unhandled rejection. A failure is reported at the next await, which may be
         // much later.
-        pendingSync.catch(() => {}) 
+        pendingSync.catch(() => {})
         syncedPosition = position
       }
       pendingWrite = handle.write([chunk], position).then(() => builder.reuse(chunk))

@@ -117,10 +117,14 @@ export class Lessor {
   readonly #byKey = new Map<string, Lease>()
   readonly #expiries = new ExpiryHeap()
   readonly #checkpoints = new ExpiryHeap()
-  isPrimary = false
+  #isPrimary = false
 
   constructor(options: LessorOptions) {
     this.#options = options
+  }
+
+  get isPrimary(): boolean {
+    return this.#isPrimary
   }
 
   get size(): number {
@@ -188,7 +192,7 @@ export class Lessor {
    */
   async renew(id: bigint): Promise<number | undefined> {
     for (;;) {
-      if (!this.isPrimary) throw new EtcdError('notLeader')
+      if (!this.#isPrimary) throw new EtcdError('notLeader')
       const lease = this.#byId.get(id)
       if (lease === undefined) return undefined
       if (lease.expiresMs > this.#now()) {
@@ -261,13 +265,13 @@ export class Lessor {
    * everything that earlier leaders committed.
    */
   promote(extendMs: number): void {
-    this.isPrimary = true
+    this.#isPrimary = true
     for (const lease of this.#byId.values()) this.#startCountdown(lease, extendMs)
     if (this.#byId.size >= spreadThreshold) this.#spreadExpiries()
   }
 
   demote(): void {
-    this.isPrimary = false
+    this.#isPrimary = false
     this.#expiries.clear()
     this.#checkpoints.clear()
     for (const lease of this.#byId.values()) {
@@ -326,7 +330,7 @@ export class Lessor {
     const lease = this.#requireLease(id)
     lease.remainingTtlSeconds = remainingTtlSeconds
     lease.isCheckpointing = false
-    if (this.isPrimary) this.#scheduleCheckpoint(lease)
+    if (this.#isPrimary) this.#scheduleCheckpoint(lease)
   }
 
   #now(): number {
@@ -343,7 +347,7 @@ export class Lessor {
     const ttl = Math.max(ttlSeconds, this.#options.minTtlSeconds)
     const lease = new Lease({ id, ttlSeconds: ttl, remainingTtlSeconds })
     this.#byId.set(id, lease)
-    if (this.isPrimary) this.#startCountdown(lease, 0)
+    if (this.#isPrimary) this.#startCountdown(lease, 0)
     return { id, ttlSeconds: ttl, remainingTtlSeconds }
   }
 

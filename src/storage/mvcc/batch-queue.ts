@@ -58,13 +58,17 @@ export class BatchQueue {
   #eventBytes = 0
   readonly #watcherCount: () => number
   readonly #wakeScheduler: WakeScheduler
-  closed = false
+  #closed = false
   #wakeConsumer: (() => void) | undefined
   readonly #capacityWaiters: (() => void)[] = []
 
   constructor(watcherCount: () => number, wakeScheduler: WakeScheduler) {
     this.#watcherCount = watcherCount
     this.#wakeScheduler = wakeScheduler
+  }
+
+  get closed(): boolean {
+    return this.#closed
   }
 
   /** Whether another event batch may be pushed. */
@@ -93,7 +97,7 @@ export class BatchQueue {
   }
 
   push(batch: WatchBatch): void {
-    if (this.closed) return
+    if (this.#closed) return
     this.#batches[this.#end++] = batch
     this.#updateTotals(batch, 1)
     if (this.#wakeConsumer !== undefined) this.#wake(this.#wakeConsumer)
@@ -144,13 +148,13 @@ export class BatchQueue {
    * time.
    */
   onceReadable(wake: () => void): void {
-    if (this.closed || !this.isEmpty) this.#wake(wake)
+    if (this.#closed || !this.isEmpty) this.#wake(wake)
     else this.#wakeConsumer = wake
   }
 
   /** Resolves when the queue has capacity for the responses to further requests, or is closed. */
   waitForCapacity(): Promise<void> {
-    if (this.closed || this.#length < batchesMax) return Promise.resolve()
+    if (this.#closed || this.#length < batchesMax) return Promise.resolve()
     return new Promise((resolve) => {
       this.#capacityWaiters.push(resolve)
     })
@@ -158,7 +162,7 @@ export class BatchQueue {
 
   /** Closes the queue and discards its batches, because the consumer is gone. */
   close(): void {
-    this.closed = true
+    this.#closed = true
     this.#batches.length = 0
     this.#first = 0
     this.#end = 0

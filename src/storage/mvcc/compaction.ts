@@ -30,13 +30,17 @@ export class Compactor {
   readonly hashes = new CompactionHashes()
   readonly #state: StoreState
   readonly #jobs: CompactionJob[] = []
-  /** The revision of the last compaction whose records have all been removed. */
-  finishedRevision: number
+  #finishedRevision: number
   #holdCount = 0
 
   constructor(state: StoreState, finishedRevision: number) {
     this.#state = state
-    this.finishedRevision = finishedRevision
+    this.#finishedRevision = finishedRevision
+  }
+
+  /** The revision of the last compaction whose records have all been removed. */
+  get finishedRevision(): number {
+    return this.#finishedRevision
   }
 
   /**
@@ -44,7 +48,7 @@ export class Compactor {
    * finishedRevision <= scheduledRevision.
    */
   get scheduledRevision(): number {
-    return this.#jobs.at(-1)?.revision ?? this.finishedRevision
+    return this.#jobs.at(-1)?.revision ?? this.#finishedRevision
   }
 
   /**
@@ -72,7 +76,7 @@ export class Compactor {
     if (this.#holdCount > 0) return true
     if (job.step(count)) {
       this.#jobs.shift()
-      this.finishedRevision = job.revision
+      this.#finishedRevision = job.revision
       if (job.storesHash) this.hashes.add(job.hasher.result())
     }
     return this.#jobs.length > 0

@@ -149,7 +149,7 @@ const exactCapacityMax = 16
 
 export class KeyIndex {
   readonly key: string
-  latest: StoredRecord | undefined
+  #latest: StoredRecord | undefined
   /**
    * The records before `latest`. A single record is stored without an array, because most modified
    * keys are modified only once.
@@ -160,19 +160,23 @@ export class KeyIndex {
     this.key = key
   }
 
+  get latest(): StoredRecord | undefined {
+    return this.#latest
+  }
+
   get isEmpty(): boolean {
-    return this.latest === undefined
+    return this.#latest === undefined
   }
 
   /** Whether the key exists at the newest revision. */
   get isLive(): boolean {
-    return this.latest !== undefined && !this.latest.tombstone
+    return this.#latest !== undefined && !this.#latest.tombstone
   }
 
   /** Appends a record, which must be newer than all existing ones. */
   append(record: StoredRecord): void {
     const { latest, older } = this
-    this.latest = record
+    this.#latest = record
     if (latest === undefined) return
     if (older === undefined) this.older = latest
     else if (!Array.isArray(older)) this.older = [older, latest]
@@ -207,7 +211,7 @@ export class KeyIndex {
 
   get oldest(): StoredRecord | undefined {
     const { older } = this
-    return (Array.isArray(older) ? older[0] : older) ?? this.latest
+    return (Array.isArray(older) ? older[0] : older) ?? this.#latest
   }
 
   private get olderList(): readonly StoredRecord[] {
@@ -228,7 +232,7 @@ export class KeyIndex {
     if (latest === undefined) return
     if (latest.main <= main) {
       this.older = undefined
-      if (isObsolete(latest)) this.latest = undefined
+      if (isObsolete(latest)) this.#latest = undefined
       return
     }
     const older = this.olderList

@@ -121,7 +121,7 @@ function findField({ bytes, start, end }: FieldBytes, tag: number): number {
   let position = start
   while (position < end) {
     // The offset is within the record, so the byte exists.
-    const currentTag = bytes[position] as number 
+    const currentTag = bytes[position] as number
     if (currentTag === tag) return position
     if (currentTag > tag) return -1
     if (currentTag === valueTag) {

@@ -238,7 +238,7 @@ export class Store {
     return {
       *[Symbol.iterator]() {
         // `i < length`, so the element exists.
-        for (let i = start; i < length; i++) yield records[i] as StoredRecord 
+        for (let i = start; i < length; i++) yield records[i] as StoredRecord
       },
     }
   }

@@ -169,7 +169,7 @@ export class TreeIndex {
     const { length } = key
     const hash = length < 2 ? length : key.charCodeAt(length - 1) + 31 * key.charCodeAt(length - 2)
     // The index is less than `shardCount`, so the element exists.
-    return this.shards[hash % shardCount] as Map<string, KeyIndex> 
+    return this.shards[hash % shardCount] as Map<string, KeyIndex>
   }
 
   walkAll(visit: (index: KeyIndex) => void): void {
@@ -249,7 +249,7 @@ function insertInto(node: TreeNode, index: KeyIndex): Split | undefined {
 function insertAt<T>(list: T[], position: number, item: T): void {
   list.push(item)
   // `i > 0`, so the element exists.
-  for (let i = list.length - 1; i > position; i--) list[i] = list[i - 1] as T 
+  for (let i = list.length - 1; i > position; i--) list[i] = list[i - 1] as T
   list[position] = item
 }
 

@@ -143,7 +143,7 @@ function findScanEnd(list: readonly StoredRecord[], start: number): number {
 class HistoryBatchBuilder implements HistoryBatch {
   readonly watcher: Watcher
   readonly events: WatchEvent[] = []
-  nextRevision: number | undefined
+  #nextRevision: number | undefined
   #revisionCount = 0
   #bytes = 0
   #lastRevision = 0
@@ -152,16 +152,20 @@ class HistoryBatchBuilder implements HistoryBatch {
     this.watcher = watcher
   }
 
+  get nextRevision(): number | undefined {
+    return this.#nextRevision
+  }
+
   /**
    * Adds the record's event if the watcher should receive it. Returns false once the batch is full.
    */
   add(record: StoredRecord, events: SharedEvents): boolean {
     const { main } = record
-    if (this.nextRevision !== undefined) return false
+    if (this.#nextRevision !== undefined) return false
     if (main < this.watcher.nextRevision || isFiltered(this.watcher, record)) return true
     if (main !== this.#lastRevision) {
       if (this.#revisionCount === batchRevisionsMax || this.#bytes >= batchBytesMax) {
-        this.nextRevision = main
+        this.#nextRevision = main
         return false
       }
       this.#lastRevision = main
@@ -178,6 +182,6 @@ class HistoryBatchBuilder implements HistoryBatch {
    * full, and never moves a watcher backward.
    */
   stopAt(main: number): void {
-    this.nextRevision ??= Math.max(main, this.watcher.nextRevision)
+    this.#nextRevision ??= Math.max(main, this.watcher.nextRevision)
   }
 }

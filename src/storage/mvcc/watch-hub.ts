@@ -35,8 +35,7 @@ export class WatchHub {
    * skipped with one check, regardless of how many unsynced watchers it has.
    */
   readonly #unsyncedStreams = new Set<WatchStreamState>()
-  /** The number of watchers that are behind the latest revision. */
-  unsyncedCount = 0
+  #unsyncedCount = 0
   #requestSync: (() => void) | undefined
 
   constructor(store: Store) {
@@ -45,8 +44,13 @@ export class WatchHub {
     store.onRestored((previousRevision) => this.handleRestore(previousRevision))
   }
 
+  /** The number of watchers that are behind the latest revision. */
+  get unsyncedCount(): number {
+    return this.#unsyncedCount
+  }
+
   get watcherCount(): number {
-    return this.#synced.size + this.unsyncedCount
+    return this.#synced.size + this.#unsyncedCount
   }
 
   /** The number of events that are queued for delivery to clients. */
@@ -166,14 +170,14 @@ export class WatchHub {
     this.#removeUnsynced(watcher)
     const { stream } = watcher
     stream.unsyncedWatchers.add(watcher)
-    this.unsyncedCount++
+    this.#unsyncedCount++
     this.#unsyncedStreams.add(stream)
   }
 
   #removeUnsynced(watcher: Watcher): void {
     const { stream } = watcher
     if (!stream.unsyncedWatchers.delete(watcher)) return
-    this.unsyncedCount--
+    this.#unsyncedCount--
     if (stream.unsyncedWatchers.size === 0) this.#unsyncedStreams.delete(stream)
   }
 

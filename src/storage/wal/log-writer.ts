@@ -109,7 +109,7 @@ export class LogWriter implements Wal {
   #handle: FileHandle
   #endOffset: number
   #zeroFilledEnd = 0
-  lastIndex: number
+  #lastIndex: number
   #state: HardState
   #deferredState: HardState | undefined
   #queue: PendingSave[] = []
@@ -118,7 +118,7 @@ export class LogWriter implements Wal {
    * entries are contiguous.
    */
   #queuedIndex: number
-  bytesWritten = 0
+  #bytesWritten = 0
   #hasUnsyncedWrites = false
   #flushLoop: Promise<void> | undefined
   #closing: Promise<void> | undefined
@@ -133,9 +133,17 @@ export class LogWriter implements Wal {
     this.#handle = deps.handle
     this.#endOffset = deps.end.offset
     this.#frames = new RecordWriter(deps.end.crc)
-    this.lastIndex = deps.lastIndex ?? 0
-    this.#queuedIndex = this.lastIndex
+    this.#lastIndex = deps.lastIndex ?? 0
+    this.#queuedIndex = this.#lastIndex
     this.#state = deps.state ?? emptyState
+  }
+
+  get lastIndex(): number {
+    return this.#lastIndex
+  }
+
+  get bytesWritten(): number {
+    return this.#bytesWritten
   }
 
   async save(
@@ -242,12 +250,12 @@ export class LogWriter implements Wal {
     }
     this.#hasUnsyncedWrites = !sync
     this.#endOffset += frames.length
-    this.bytesWritten += frames.length
+    this.#bytesWritten += frames.length
     frames.clear()
     this.#state =
       batch.findLast(({ state }) => state !== undefined)?.state ?? deferredState ?? this.#state
     if (this.#deferredState === deferredState) this.#deferredState = undefined
-    this.lastIndex = batch.reduce(lastIndexAfterSave, this.lastIndex)
+    this.#lastIndex = batch.reduce(lastIndexAfterSave, this.#lastIndex)
     for (const save of batch) save.resolve()
     if (this.#endOffset >= this.#segmentBytes) await this.#cutSegment()
   }
@@ -310,7 +318,7 @@ export class LogWriter implements Wal {
   #rejectAll(batch: readonly PendingSave[], error: Error): void {
     const saves = [...batch, ...this.#queue]
     this.#queue = []
-    this.#queuedIndex = this.lastIndex
+    this.#queuedIndex = this.#lastIndex
     for (const save of saves) save.reject(error)
   }
 
@@ -321,7 +329,7 @@ export class LogWriter implements Wal {
   async #cutSegment(): Promise<void> {
     const { files, log } = this.#options
     const crcBefore = this.#frames.crc
-    const next = describeSegment((this.#segments.at(-1)?.sequence ?? 0) + 1, this.lastIndex + 1)
+    const next = describeSegment((this.#segments.at(-1)?.sequence ?? 0) + 1, this.#lastIndex + 1)
     const tempFile = `${this.#dir}/${tempSegmentName}`
     let handle: FileHandle | undefined
     try {

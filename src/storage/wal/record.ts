@@ -52,27 +52,35 @@ export const entryHeaderBytesMax = 64
 /** Encodes records into a buffer for one write, and maintains the running checksum across them. */
 export class RecordWriter {
   #buffer = Buffer.allocUnsafe(16 * 1024)
-  length = 0
-  /** The running checksum over all records encoded so far. */
-  crc: number
+  #length = 0
+  #crc: number
   readonly #prefix = Buffer.allocUnsafe(entryHeaderBytesMax)
 
   constructor(crc: number) {
-    this.crc = crc
+    this.#crc = crc
+  }
+
+  get length(): number {
+    return this.#length
+  }
+
+  /** The running checksum over all records encoded so far. */
+  get crc(): number {
+    return this.#crc
   }
 
   /** The encoded frames, as a view that is valid until the next change to this writer. */
   get bytes(): Buffer {
-    return this.#buffer.subarray(0, this.length)
+    return this.#buffer.subarray(0, this.#length)
   }
 
   /**
    * Discards the encoded frames. The running checksum is kept, unless `crc` resets it to an earlier
    * value.
    */
-  clear(crc = this.crc): void {
-    this.length = 0
-    this.crc = crc
+  clear(crc = this.#crc): void {
+    this.#length = 0
+    this.#crc = crc
     // Do not keep the memory of one huge batch forever.
     if (this.#buffer.length > retainedBufferBytesMax) this.#buffer = Buffer.allocUnsafe(16 * 1024)
   }
@@ -116,13 +124,13 @@ export class RecordWriter {
     const size = headSize + tail.length
     this.#reserve(size + frameOverheadBytesMax)
     const buffer = this.#buffer
-    const start = this.length
-    if (size > 0) this.crc = crc32c(tail, crc32c(head, this.crc, headSize))
+    const start = this.#length
+    if (size > 0) this.#crc = crc32c(tail, crc32c(head, this.#crc, headSize))
     let offset = start + frameHeaderBytes
     buffer[offset++] = 0x08
     buffer[offset++] = type
     buffer[offset++] = 0x10
-    offset = writeVarint(buffer, offset, this.crc)
+    offset = writeVarint(buffer, offset, this.#crc)
     if (size > 0) {
       buffer[offset++] = 0x1a
       offset = writeVarint(buffer, offset, size)
@@ -136,14 +144,14 @@ export class RecordWriter {
     for (let i = 0; i < pad; i++) buffer[offset++] = 0
     putUint32(buffer, start, recordBytes)
     putUint32(buffer, start + 4, pad === 0 ? 0 : (0x80 | pad) << 24)
-    this.length = offset
+    this.#length = offset
   }
 
   #reserve(extraBytes: number): void {
-    const needed = this.length + extraBytes
+    const needed = this.#length + extraBytes
     if (needed <= this.#buffer.length) return
     const newBuffer = Buffer.allocUnsafe(Math.max(needed, this.#buffer.length * 2))
-    this.#buffer.copy(newBuffer, 0, 0, this.length)
+    this.#buffer.copy(newBuffer, 0, 0, this.#length)
     this.#buffer = newBuffer
   }
 }

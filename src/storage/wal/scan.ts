@@ -157,7 +157,7 @@ function hasZeroSector(body: Buffer, fileOffset: number): boolean {
  * are views of the old one.
  */
 class ReadBuffer {
-  buffer = Buffer.alloc(0)
+  #buffer = Buffer.alloc(0)
   /** The position of the next unread byte in `buffer`. */
   position = 0
   readonly #handle: FileHandle
@@ -170,23 +170,27 @@ class ReadBuffer {
     this.#size = size
   }
 
+  get buffer(): Buffer<ArrayBuffer> {
+    return this.#buffer
+  }
+
   /** The number of unread bytes in the file, including the buffered ones. */
   get remainingBytes(): number {
-    return this.#size - this.#end + this.buffer.length - this.position
+    return this.#size - this.#end + this.#buffer.length - this.position
   }
 
   /** Buffers at least `count` unread bytes. The file must have that many left. */
   async fill(count: number): Promise<void> {
-    const bufferedBytes = this.buffer.length - this.position
+    const bufferedBytes = this.#buffer.length - this.position
     if (bufferedBytes >= count) return
     const newSize = Math.min(this.remainingBytes, Math.max(count, readChunkBytes))
     const newBuffer = Buffer.allocUnsafeSlow(newSize)
-    this.buffer.copy(newBuffer, 0, this.position)
+    this.#buffer.copy(newBuffer, 0, this.position)
     const bytesRead = await this.#handle.read(newBuffer.subarray(bufferedBytes), this.#end)
     if (bytesRead < newSize - bufferedBytes)
       throw new Error(`the file shrank while it was read, at ${this.#end}`)
     this.#end += bytesRead
-    this.buffer = newBuffer
+    this.#buffer = newBuffer
     this.position = 0
   }
 }

@@ -99,7 +99,7 @@ function parseSettings<T extends Settings>(table: T, texts: FlagLookup): Partial
     return [[name, parseFlagValue(setting.flag, text, parse)]]
   })
   // The names and types come from `table`.
-  return Object.fromEntries(entries) as Partial<ConfigOf<T>> 
+  return Object.fromEntries(entries) as Partial<ConfigOf<T>>
 }
 
 /** Returns the value of a setting under its current name or a former one. */

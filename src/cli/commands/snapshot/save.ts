@@ -59,7 +59,7 @@ export const saveCommand = defineCommand({
     ctx.catchInterrupts()
     const result = await save(ctx, file).catch(async (error: Error) => {
       // This throws if standard output has failed, which aborts the command just like Ctrl-C.
-      await ctx.write('') 
+      await ctx.write('')
       if (ctx.signal.aborted) throw saveError('interrupted, nothing was saved', error)
       // Invalid TLS files, formats and domains keep their own errors, as in every other command.
       const isConnectionFailure = error instanceof ConnectionError && error.exitCode === 2

@@ -21,8 +21,7 @@ export class HealthMonitor {
   readonly #timer: { cancel(): void }
   #latestPoll: Promise<HealthPoll>
   #polledAtMs: number
-  /** Whether the last poll reached a member but found no quorum. */
-  hasNoQuorum = false
+  #hasNoQuorum = false
 
   constructor(poll: () => Promise<HealthPoll>, clock: Clock) {
     this.#poll = poll
@@ -31,6 +30,11 @@ export class HealthMonitor {
     this.#latestPoll = pause({ clock }, firstPollDelayMs).then(() => this.#startPoll())
     this.#latestPoll.catch(() => undefined)
     this.#timer = clock.every(backgroundIntervalMs, () => (this.#latestPoll = this.#startPoll()))
+  }
+
+  /** Whether the last poll reached a member but found no quorum. */
+  get hasNoQuorum(): boolean {
+    return this.#hasNoQuorum
   }
 
   async cluster(): Promise<ClusterHealth> {
@@ -54,7 +58,7 @@ export class HealthMonitor {
     pendingPoll.catch(() => undefined)
     pendingPoll.then(
       ({ revision, members, state }) => {
-        this.hasNoQuorum = state === 'bad' && revision !== null
+        this.#hasNoQuorum = state === 'bad' && revision !== null
         const memberEntries = members.map(({ name, roundTripMs, raftLag, size }) => {
           const hasResponded =
             roundTripMs !== undefined && raftLag !== undefined && size !== undefined

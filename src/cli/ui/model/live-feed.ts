@@ -31,22 +31,34 @@ export class LiveFeed {
   readonly #abortController = new AbortController()
   /** The latest change of each key since the last update, or undefined if there were too many. */
   #pendingChanges: Map<string, Change> | undefined = new Map()
-  /** The times at which revisions were observed since the watch started. */
-  observations: RevisionObservation[] = []
-  /** The newest revision that was observed. */
-  revision = 0
-  /** Whether the watch is established, so that every change is observed. */
-  isWatching = false
+  #observations: RevisionObservation[] = []
+  #revision = 0
+  #isWatching = false
   #isFlushScheduled = false
 
   constructor(clock: Clock) {
     this.#clock = clock
   }
 
+  /** The times at which revisions were observed since the watch started. */
+  get observations(): RevisionObservation[] {
+    return this.#observations
+  }
+
+  /** The newest revision that was observed. */
+  get revision(): number {
+    return this.#revision
+  }
+
+  /** Whether the watch is established, so that every change is observed. */
+  get isWatching(): boolean {
+    return this.#isWatching
+  }
+
   /** Watches `range` for changes after `revision` until `close()` is called. */
   async watch(connection: Connection, range: KeyRange, revision: number): Promise<void> {
-    this.revision = revision
-    addObservation(this.observations, revision, this.#clock.wall())
+    this.#revision = revision
+    addObservation(this.#observations, revision, this.#clock.wall())
     const createRequest = { ...range, start_revision: String(revision + 1) }
     const options = {
       signal: this.#abortController.signal,
@@ -55,13 +67,13 @@ export class LiveFeed {
     }
     try {
       for await (const response of connection.watch(createRequest, options)) {
-        this.isWatching = true
+        this.#isWatching = true
         for (const event of response.events) {
           if (event instanceof LazyEvent) this.#recordChange(event.change)
         }
       }
     } finally {
-      this.isWatching = false
+      this.#isWatching = false
     }
   }
 
@@ -70,7 +82,7 @@ export class LiveFeed {
    * current revision.
    */
   async *subscribe(signal: AbortSignal): AsyncGenerator<LiveUpdate, void, undefined> {
-    const queue: LiveUpdate[] = [{ revision: this.revision, rows: [] }]
+    const queue: LiveUpdate[] = [{ revision: this.#revision, rows: [] }]
     let wake = (): void => undefined
     const listener = (liveUpdate: LiveUpdate): void => {
       // Bound the queue of a slow subscriber by replacing it with one update that requests a full
@@ -100,12 +112,12 @@ export class LiveFeed {
     const { revision, pair: kv } = change
     const time = this.#clock.wall()
     // The previous revision was current until now.
-    addObservation(this.observations, this.revision, time)
-    addObservation(this.observations, revision, time)
-    if (this.observations.length > maxObservations) {
-      this.observations = [...downsample(this.observations, maxObservations / 2)]
+    addObservation(this.#observations, this.#revision, time)
+    addObservation(this.#observations, revision, time)
+    if (this.#observations.length > maxObservations) {
+      this.#observations = [...downsample(this.#observations, maxObservations / 2)]
     }
-    this.revision = revision
+    this.#revision = revision
     this.#pendingChanges?.set(bytesToArg(kv.key), change)
     if ((this.#pendingChanges?.size ?? 0) > maxRowsPerUpdate) this.#pendingChanges = undefined
     if (this.#isFlushScheduled) return
@@ -119,7 +131,7 @@ export class LiveFeed {
       Array.from(this.#pendingChanges, ([key, { revision, isDeletion, pair: kv }]): Row => {
         return isDeletion ? { key, size: 0, revision, value: undefined } : toRow(kv)
       })
-    const liveUpdate = { revision: this.revision, rows }
+    const liveUpdate = { revision: this.#revision, rows }
     this.#pendingChanges = new Map()
     this.#isFlushScheduled = false
     for (const listener of this.#listeners) listener(liveUpdate)

@@ -11,12 +11,16 @@ export class OldRevisionReader {
   readonly #ctx: CommandContext
   readonly #members: () => Promise<readonly MemberHealth[]>
   readonly #abortController = new AbortController()
-  /** The downloaded copy, or undefined if none was requested. */
-  source: Promise<Source> | undefined
+  #source: Promise<Source> | undefined
 
   constructor(ctx: CommandContext, members: () => Promise<readonly MemberHealth[]>) {
     this.#ctx = ctx
     this.#members = members
+  }
+
+  /** The downloaded copy, or undefined if none was requested. */
+  get source(): Promise<Source> | undefined {
+    return this.#source
   }
 
   /**
@@ -26,23 +30,23 @@ export class OldRevisionReader {
   async describeCopy(): Promise<DatabaseCopy | undefined> {
     const member = chooseMember(await this.#members())
     const { name, size, role = '' } = member ?? {}
-    const revision = await (await this.source?.catch(() => undefined))?.revision()
+    const revision = await (await this.#source?.catch(() => undefined))?.revision()
     return name === undefined || size === undefined ? undefined : { name, role, size, revision }
   }
 
   /** Downloads a new copy and closes the previous one. */
   async download(): Promise<void> {
-    const previousCopy = this.source
+    const previousCopy = this.#source
     const copy = this.#fetchCopy()
-    this.source = copy
-    copy.catch(() => (this.source = undefined))
+    this.#source = copy
+    copy.catch(() => (this.#source = undefined))
     await (await previousCopy?.catch(() => undefined))?.close()
     await copy
   }
 
   async close(): Promise<void> {
     this.#abortController.abort()
-    await (await this.source?.catch(() => undefined))?.close()
+    await (await this.#source?.catch(() => undefined))?.close()
   }
 
   async #fetchCopy(): Promise<Source> {

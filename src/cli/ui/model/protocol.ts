@@ -265,7 +265,7 @@ export interface KeyChange {
   revision: number
   // `from` and `to` are readable revisions before and after the change. They are equal if the
   // earlier state is unknown.
-  from: number 
+  from: number
   to: number
   /** The time of the change in milliseconds since the Unix epoch, if it is known. */
   time: number | undefined
@@ -350,9 +350,9 @@ export interface MemberHealth {
   raftLag: number | undefined
   // If only this is undefined, the member is responding slowly and the other metrics are from an
   // earlier poll.
-  roundTripMs: number | undefined 
+  roundTripMs: number | undefined
   // Problems of a member that does respond, such as no leader, a full disk or alarms.
-  warnings: string[] 
+  warnings: string[]
   /** The reason why the member's status is unavailable. */
   problem: string | undefined
 }

@@ -67,12 +67,10 @@ export interface SessionObserver {
 export class ClientSession {
   readonly address: Address
   readonly name: string
-  state: 'dialing' | 'open' | 'ready' | 'draining' | 'closed' = 'dialing'
-  wasReady = false
-  /** Whether a call has ever been started on this connection. */
-  wasUsed = false
-  /** The error that closed the connection or is about to close it. */
-  closeReason: unknown
+  #state: 'dialing' | 'open' | 'ready' | 'draining' | 'closed' = 'dialing'
+  #wasReady = false
+  #wasUsed = false
+  #closeReason: unknown
   readonly #options: ClientSessionOptions
   readonly #observer: SessionObserver
   readonly #socket: ClientSocket
@@ -124,11 +122,29 @@ export class ClientSession {
       else this.close(verificationError)
     })
     socket.on('error', (error) => {
-      this.closeReason ??= error
+      this.#closeReason ??= error
     })
     // A server that has half-closed the connection cannot send any more responses.
     socket.once('end', () => socket.destroy())
     socket.once('close', () => this.#onClosed())
+  }
+
+  get state(): 'dialing' | 'open' | 'ready' | 'draining' | 'closed' {
+    return this.#state
+  }
+
+  get wasReady(): boolean {
+    return this.#wasReady
+  }
+
+  /** Whether a call has ever been started on this connection. */
+  get wasUsed(): boolean {
+    return this.#wasUsed
+  }
+
+  /** The error that closed the connection or is about to close it. */
+  get closeReason(): unknown {
+    return this.#closeReason
   }
 
   /**
@@ -139,7 +155,7 @@ export class ClientSession {
     const fields = [...this.#pseudoHeaders, ...callFields(requestHeaders, this.#options.userAgent)]
     if (this.#http2 === undefined) throw new Error(`no connection to ${this.name} yet`)
     const stream = this.#http2.open(fields)
-    this.wasUsed = true
+    this.#wasUsed = true
     this.#keepAlive.wake()
     return stream
   }
@@ -185,7 +201,7 @@ export class ClientSession {
   }
 
   close(reason?: unknown): void {
-    this.closeReason ??= reason
+    this.#closeReason ??= reason
     this.#socket.destroy()
   }
 
@@ -200,34 +216,34 @@ export class ClientSession {
         onDraining: () => this.#onDraining(),
         onGoaway: (code, debugData) => {
           const debugText = debugData.length === 0 ? '' : `, ${debugData.toString('latin1')}`
-          this.closeReason ??= new Error(`the server said GOAWAY with code ${code}${debugText}`)
+          this.#closeReason ??= new Error(`the server said GOAWAY with code ${code}${debugText}`)
         },
         onConnectionError: (error) => {
-          this.closeReason ??= error
+          this.#closeReason ??= error
         },
       })
     })
-    this.state = 'open'
+    this.#state = 'open'
     this.#observer.onOpen(this)
   }
 
   #onReady(): void {
-    if (this.state !== 'open') return
-    this.state = 'ready'
-    this.wasReady = true
+    if (this.#state !== 'open') return
+    this.#state = 'ready'
+    this.#wasReady = true
     this.#observer.onReady(this)
   }
 
   #onDraining(): void {
-    if (this.state === 'closed') return
-    this.state = 'draining'
+    if (this.#state === 'closed') return
+    this.#state = 'draining'
     this.#observer.onDraining(this)
   }
 
   #onClosed(): void {
-    this.state = 'closed'
+    this.#state = 'closed'
     this.#keepAlive.stop()
     this.#stallDetector?.stop()
-    this.#observer.onClosed(this, this.closeReason)
+    this.#observer.onClosed(this, this.#closeReason)
   }
 }

@@ -65,20 +65,20 @@ export interface DialerOptions extends Omit<ClientSessionOptions, 'address' | 'h
 }
 
 export class Dialer {
-  everConnected = false
-  isClosed = false
+  #everConnected = false
+  #isClosed = false
   readonly #options: DialerOptions
   readonly #waitingCalls = new Set<WaitingCall>()
   readonly #connections = new Set<ClientSession>() // All that are not closed.
   // The current round's attempts and their timeouts.
-  readonly #attempts = new Map<ClientSession, Timer>() 
+  readonly #attempts = new Map<ClientSession, Timer>()
   readonly #errors = new Map<Address, DialError>() // The last failure of each address.
   readonly #diagnoses = new Map<Address, { fault: DialFault; diagnosis: DialDiagnosis }>()
   #isDiagnosing = false
   readonly #pool: Pool | undefined
   #untriedAddresses: Address[] = [] // In the current round.
   #isRoundActive = false
-  current: ClientSession | undefined
+  #current: ClientSession | undefined
   #firstAddressIndex = 0 // The index of the address that a round starts with.
   #failedRounds = 0
   #nextRoundAt = Number.NEGATIVE_INFINITY // In `clock.now()` time.
@@ -93,6 +93,18 @@ export class Dialer {
       this.#pool = new Pool({ addresses, clock, open: (address) => this.#openPooled(address) })
     }
     this.#startRound()
+  }
+
+  get everConnected(): boolean {
+    return this.#everConnected
+  }
+
+  get isClosed(): boolean {
+    return this.#isClosed
+  }
+
+  get current(): ClientSession | undefined {
+    return this.#current
   }
 
   /** An error with the last failure of each address, or undefined if none has failed yet. */
@@ -125,13 +137,13 @@ export class Dialer {
 
   /** Starts the call on a connection, either now or as soon as one is available. */
   schedule(call: WaitingCall): void {
-    if (this.isClosed) {
+    if (this.#isClosed) {
       call.end(closingError({ unprocessed: true }))
       return
     }
     // A connection can become unusable before its close event is emitted.
-    if (this.current?.acceptsCalls === false) this.#onConnectionLost(this.current)
-    const connection = this.#pool?.next() ?? this.current
+    if (this.#current?.acceptsCalls === false) this.#onConnectionLost(this.#current)
+    const connection = this.#pool?.next() ?? this.#current
     if (this.#waitingCalls.size === 0 && connection?.hasCapacity === true) {
       call.start(connection)
       return
@@ -142,7 +154,7 @@ export class Dialer {
       return
     }
     this.#waitingCalls.add(call)
-    if (this.current !== undefined) return // `onCapacity` will start it.
+    if (this.#current !== undefined) return // `onCapacity` will start it.
     if (!this.#isRoundActive) this.#scheduleRound()
     else if (call.isEager) this.#startEagerCalls()
   }
@@ -154,13 +166,13 @@ export class Dialer {
   }
 
   switchAddress(): void {
-    if (this.current !== undefined && !this.#pool?.isBalancing) this.#switchFrom(this.current)
+    if (this.#current !== undefined && !this.#pool?.isBalancing) this.#switchFrom(this.#current)
   }
 
   /** Directs later calls to the next address. Calls in progress stay on `connection`. */
   #switchFrom(connection: ClientSession): void {
     const { addresses } = this.#options
-    if (connection !== this.current || addresses.length === 1) return
+    if (connection !== this.#current || addresses.length === 1) return
     this.#firstAddressIndex = (addresses.indexOf(connection.address) + 1) % addresses.length
     this.#onConnectionLost(connection)
     connection.drain()
@@ -172,10 +184,10 @@ export class Dialer {
 
   /** Fails all waiting calls, and resolves when every connection has closed. */
   close(): Promise<void> {
-    this.isClosed = true
+    this.#isClosed = true
     this.#endRound()
     this.#cancelBackoff()
-    this.current = undefined
+    this.#current = undefined
     const calls = [...this.#waitingCalls]
     this.#waitingCalls.clear()
     for (const call of calls) call.end(closingError({ unprocessed: true }))
@@ -267,7 +279,7 @@ export class Dialer {
 
   /** Starts waiting calls in order, for as long as the connection has capacity. */
   #startWaitingCalls(connection: ClientSession): void {
-    const isCurrent = connection === this.current
+    const isCurrent = connection === this.#current
     for (const call of this.#waitingCalls) {
       if (!isCurrent && !call.isEager) continue
       if (!connection.hasCapacity) return
@@ -283,8 +295,8 @@ export class Dialer {
     this.#attempts.delete(connection)
     this.#endRound()
     this.#errors.clear()
-    this.everConnected = true
-    this.current = connection
+    this.#everConnected = true
+    this.#current = connection
     this.#pool?.add(connection)
     this.#startWaitingCalls(connection)
   }
@@ -302,7 +314,7 @@ export class Dialer {
     this.#isRoundActive = false
     this.#backOff()
     if (this.#waitingCalls.size > 0) this.#scheduleRound()
-    if (!this.everConnected) void this.#diagnoseFailures()
+    if (!this.#everConnected) void this.#diagnoseFailures()
   }
 
   #noResponseError({ address, state }: ClientSession): DialError {
@@ -328,7 +340,7 @@ export class Dialer {
       if (diagnosis !== undefined) this.#diagnoses.set(address, { fault, diagnosis })
     })
     this.#isDiagnosing = false
-    if (this.everConnected || this.isClosed || failures.length < addresses.length) return
+    if (this.#everConnected || this.#isClosed || failures.length < addresses.length) return
     if (failures.some((failure) => this.#cachedDiagnosis(failure)?.isPermanent !== true)) return
     const cause = this.lastError
     const calls = [...this.#waitingCalls]
@@ -364,8 +376,8 @@ export class Dialer {
   }
 
   #onConnectionLost(connection: ClientSession): void {
-    if (this.current !== connection) return
-    this.current = undefined
+    if (this.#current !== connection) return
+    this.#current = undefined
     if (connection.wasUsed) this.#failedRounds = 0
     else this.#backOff() // A connection that never carried a call counts as a failure.
     if (this.#waitingCalls.size > 0) this.#scheduleRound()

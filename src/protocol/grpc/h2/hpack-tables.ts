@@ -78,7 +78,7 @@ export class DynamicTable {
   /** The total numbers of fields that have been inserted and evicted. */
   #insertedCount = 0
   #evictedCount = 0
-  sizeBytes = 0
+  #sizeBytes = 0
   #maxBytes: number
 
   /**
@@ -87,6 +87,10 @@ export class DynamicTable {
   constructor(maxBytes: number) {
     this.#maxBytes = maxBytes
     this.#capacity = Math.floor(maxBytes / fieldOverheadBytes)
+  }
+
+  get sizeBytes(): number {
+    return this.#sizeBytes
   }
 
   /**
@@ -108,7 +112,7 @@ export class DynamicTable {
     this.#evict(Math.max(0, this.#maxBytes - field.size))
     if (field.size > this.#maxBytes) return
     this.#slots[this.#insertedCount++ % this.#capacity] = field
-    this.sizeBytes += field.size
+    this.#sizeBytes += field.size
   }
 
   resize(maxBytes: number): void {
@@ -121,9 +125,9 @@ export class DynamicTable {
   }
 
   #evict(maxBytes: number): void {
-    while (this.sizeBytes > maxBytes) {
+    while (this.#sizeBytes > maxBytes) {
       const slot = this.#evictedCount++ % this.#capacity
-      this.sizeBytes -= (this.#slots[slot] as Field).size
+      this.#sizeBytes -= (this.#slots[slot] as Field).size
       this.#slots[slot] = undefined
     }
   }

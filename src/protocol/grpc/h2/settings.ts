@@ -90,7 +90,7 @@ export function applySettings(
         break // Frames larger than the default are never sent.
       // Unknown settings are ignored, as is the header list limit, which our headers stay far
       // below.
-      default: 
+      default:
     }
   }
   return {

@@ -79,14 +79,13 @@ interface StreamOptions {
 
 export class Stream {
   readonly id: number
-  /** The peer's headers, which are empty until `receiveHeaders()` is called. */
-  headers: Headers = noHeaders
-  hasReceivedHeaders = false
+  #headers: Headers = noHeaders
+  #hasReceivedHeaders = false
   reader: StreamReader | undefined
   owner: StreamOwner | undefined
-  isRemoteDone = false
+  #isRemoteDone = false
   isLocalDone = false
-  isClosed = false
+  #isClosed = false
   /**
    * The error code if either side reset the stream. It is undefined if the stream ended normally or
    * the connection was lost.
@@ -100,12 +99,11 @@ export class Stream {
    */
   sendWindow: number
   readonly receiveWindow: ReceiveWindow
-  queue: Buffer[] | undefined
+  #queue: Buffer[] | undefined
   queuedBytes = 0
   hasSentHeaders = false
   isEnding = false
-  /** The trailers to send after `queue`. If undefined, a DATA frame ends the stream. */
-  trailers: HeaderFields | undefined
+  #trailers: HeaderFields | undefined
   needsDrain = false
   readonly #host: StreamHost
   /**
@@ -137,10 +135,36 @@ export class Stream {
     this.receiveWindow = new ReceiveWindow(receiveWindowBytes)
   }
 
+  /** The peer's headers, which are empty until `receiveHeaders()` is called. */
+  get headers(): Headers {
+    return this.#headers
+  }
+
+  get hasReceivedHeaders(): boolean {
+    return this.#hasReceivedHeaders
+  }
+
+  get isRemoteDone(): boolean {
+    return this.#isRemoteDone
+  }
+
+  get isClosed(): boolean {
+    return this.#isClosed
+  }
+
+  get queue(): Buffer[] | undefined {
+    return this.#queue
+  }
+
+  /** The trailers to send after `queue`. If undefined, a DATA frame ends the stream. */
+  get trailers(): HeaderFields | undefined {
+    return this.#trailers
+  }
+
   /** Called by the connection when the peer's headers arrive. */
   receiveHeaders(headers: Headers): void {
-    this.headers = headers
-    this.hasReceivedHeaders = true
+    this.#headers = headers
+    this.#hasReceivedHeaders = true
     const length = headers['content-length']
     if (length !== undefined) this.#expectedBytes = /^\d+$/.test(length) ? Number(length) : -1
   }
@@ -192,13 +216,13 @@ export class Stream {
     if (!this.hasSentHeaders)
       this.#host.sendHeaders(this, [...grpcResponseHeaders, ...(trailers ?? [])])
     else {
-      this.trailers = trailers
+      this.#trailers = trailers
       this.#host.send(this)
     }
   }
 
   reset(code: ErrorCode): void {
-    if (!this.isClosed) this.#host.reset(this, code)
+    if (!this.#isClosed) this.#host.reset(this, code)
   }
 
   /**
@@ -218,7 +242,7 @@ export class Stream {
       if (chunk === undefined) break
       this.#deliver(chunk)
     }
-    if (this.isRemoteDone) this.#deliverEnd()
+    if (this.#isRemoteDone) this.#deliverEnd()
   }
 
   /**
@@ -246,7 +270,7 @@ export class Stream {
 
   /** Called by the connection when the peer has ended the stream. */
   receiveEnd(): void {
-    this.isRemoteDone = true
+    this.#isRemoteDone = true
     this.#deliverEnd()
   }
 
@@ -255,8 +279,8 @@ export class Stream {
    * bytes that were discarded.
    */
   close(): number {
-    this.isClosed = true
-    this.queue = undefined
+    this.#isClosed = true
+    this.#queue = undefined
     this.queuedBytes = 0
     const unreadBytes = this.#pausedData?.sizeBytes ?? 0
     this.#pausedData?.clear()
@@ -266,13 +290,13 @@ export class Stream {
   }
 
   get #isWritable(): boolean {
-    return !this.isClosed && !this.isLocalDone && !this.isEnding
+    return !this.#isClosed && !this.isLocalDone && !this.isEnding
   }
 
   #enqueue(chunk: Buffer): void {
     if (chunk.length === 0) return
-    this.queue ??= []
-    this.queue.push(chunk)
+    this.#queue ??= []
+    this.#queue.push(chunk)
     this.queuedBytes += chunk.length
   }
 
@@ -339,12 +363,16 @@ export class CoalescingBuffer {
   /** The block that is being filled, which follows `#fullBlocks`. */
   #currentBlock: Buffer | undefined
   #filledBytes = 0
-  sizeBytes = 0
+  #sizeBytes = 0
   /** The size of the next block to allocate. */
   #nextBlockBytes = firstBlockBytes
 
+  get sizeBytes(): number {
+    return this.#sizeBytes
+  }
+
   push(chunk: Buffer): void {
-    this.sizeBytes += chunk.length
+    this.#sizeBytes += chunk.length
     for (let offset = 0; offset < chunk.length; ) {
       const block = this.#currentBlock ?? this.#newBlock(chunk.length - offset)
       const copiedBytes = chunk.copy(block, this.#filledBytes, offset)
@@ -359,8 +387,8 @@ export class CoalescingBuffer {
     if (this.#fullBlocks.length === 0) this.#finishBlock()
     const block = this.#fullBlocks.shift()
     if (block === undefined) return undefined
-    this.sizeBytes -= block.length
-    if (this.sizeBytes === 0) this.clear()
+    this.#sizeBytes -= block.length
+    if (this.#sizeBytes === 0) this.clear()
     return block
   }
 
@@ -368,7 +396,7 @@ export class CoalescingBuffer {
     this.#fullBlocks.clear()
     this.#currentBlock = undefined
     this.#filledBytes = 0
-    this.sizeBytes = 0
+    this.#sizeBytes = 0
     this.#nextBlockBytes = firstBlockBytes
   }
 

@@ -57,7 +57,7 @@ export class IncomingCall implements ServerCall {
   #unreadBytes = 0
   /** The callbacks to run when the stream closes. */
   #closeCallbacks: (() => void)[] | undefined
-  isDone = false
+  #isDone = false
   /** The gzip functions for requests and responses, set if the client uses compression. */
   gzip: GzipModule | undefined
 
@@ -73,6 +73,10 @@ export class IncomingCall implements ServerCall {
     stream.owner = this
     const timeout = headers['grpc-timeout']
     if (timeout !== undefined) this.#startDeadline(timeout)
+  }
+
+  get isDone(): boolean {
+    return this.#isDone
   }
 
   get signal(): AbortSignal {
@@ -190,7 +194,7 @@ export class IncomingCall implements ServerCall {
 
   /** Ends the call with the status for a value that its handler threw. */
   fail(thrown: unknown): void {
-    if (this.isDone) return
+    if (this.#isDone) return
     const error = toRpcError(thrown)
     if (error !== thrown && error.code === Status.unknown) {
       this.#deps.log.warn('rpc handler failed', { method: this.path, error: error.details })
@@ -203,8 +207,8 @@ export class IncomingCall implements ServerCall {
    * the call was already done or its stream is closed.
    */
   #markDone(): boolean {
-    if (this.isDone) return false
-    this.isDone = true
+    if (this.#isDone) return false
+    this.#isDone = true
     this.#timer?.cancel()
     return !this.stream.isClosed
   }
@@ -228,8 +232,8 @@ export class IncomingCall implements ServerCall {
     this.#session.onCallEnd()
     this.#releaseUnread()
     for (const callback of this.#closeCallbacks ?? []) callback()
-    if (this.isDone) return
-    this.isDone = true
+    if (this.#isDone) return
+    this.#isDone = true
     this.#timer?.cancel()
     this.abort(new RpcError(Status.canceled, 'context canceled'))
   }

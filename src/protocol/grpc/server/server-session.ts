@@ -112,8 +112,7 @@ export class ServerSession {
   readonly #connection: ServerConnection
   readonly #options: ServerSessionOptions
   readonly #keepAlive: KeepAlive
-  /** The number of calls with an open stream, whether or not their request has arrived. */
-  callCount = 0
+  #callCount = 0
   #pingStrikes = 0
   #unreadBytes = 0
   /**
@@ -173,12 +172,17 @@ export class ServerSession {
     })
   }
 
+  /** The number of calls with an open stream, whether or not their request has arrived. */
+  get callCount(): number {
+    return this.#callCount
+  }
+
   onCallStart(): void {
-    this.callCount++
+    this.#callCount++
   }
 
   onCallEnd(): void {
-    this.callCount--
+    this.#callCount--
   }
 
   /**
@@ -270,7 +274,7 @@ export class ServerSession {
     if (this.#connection.isClosed) return
     const { clock, keepalive } = this.#options
     const now = clock.now()
-    const isIdle = this.callCount === 0 && !keepalive.permitWithoutStream
+    const isIdle = this.#callCount === 0 && !keepalive.permitWithoutStream
     const minIntervalMs = isIdle ? idlePingIntervalMs : keepalive.minTimeMs
     // A large response is transmitted long after it was queued, and grpc-go sends pings meanwhile
     // to estimate the bandwidth. Those pings are not strikes.
@@ -294,7 +298,7 @@ export function identifyPeer(socket: net.Socket): Peer {
   const { remoteAddress, remotePort } = socket
   const host = remoteAddress?.includes(':') ? `[${remoteAddress}]` : remoteAddress
   // @ denotes a Unix socket.
-  const address = host === undefined ? '@' : `${host}:${remotePort ?? 0}` 
+  const address = host === undefined ? '@' : `${host}:${remotePort ?? 0}`
   if (!(socket instanceof tls.TLSSocket) || !socket.authorized) return { address }
   const commonName: unknown = socket.getPeerCertificate().subject?.CN
   return typeof commonName === 'string' ? { address, commonName } : { address }

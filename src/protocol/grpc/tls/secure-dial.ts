@@ -71,7 +71,7 @@ export class SecureDialer {
         checkServerIdentity: (_host: string, { raw }: PeerCertificate) =>
           verifyHostname(hostname, raw),
         // SNI does not allow IP addresses.
-        ...(isIP(hostname) === 0 ? { servername: hostname } : {}), 
+        ...(isIP(hostname) === 0 ? { servername: hostname } : {}),
       }
       return tls.connect(options)
     })
