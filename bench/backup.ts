@@ -68,14 +68,14 @@ async function measureBackupAgent({ dir, print }: BenchContext, kind: typeof etc
     ] as const
   const rates = sides(({ rate }) => rate)
   const costs = sides((result) => result.costUs)
-  print(compareSamples(`${server.name}: puts a second`, ...rates, { digits: 0, unit: '/s' }))
+  print(compareSamples(`${server.name}: puts per second`, ...rates, { digits: 0, unit: '/s' }))
   print(
-    compareSamples(`${server.name}: server's time for a put`, ...costs, { digits: 0, unit: 'us' }),
+    compareSamples(`${server.name}: server CPU time per put`, ...costs, { digits: 0, unit: 'us' }),
   )
   const lag = Math.max(...(await measureLagsMs(folderStore(folder, files))))
   const lagText = `${(lag / 1000).toFixed(2)} s behind at most (goal: below 1 s)`
-  const cost = `${costUs.toFixed(0)} us of a processor for a change, ${memory.toFixed(0)} MiB`
-  print(`${server.name}: the follower was ${lagText}, and took ${cost}`)
+  const cost = `${costUs.toFixed(0)} us of CPU time per change, ${memory.toFixed(0)} MiB`
+  print(`${server.name}: the backup agent was ${lagText}, and used ${cost}`)
 }
 
 /** Starts `backup follow` and resolves once it has written a snapshot and its index. */
@@ -189,7 +189,7 @@ async function measureLargeBackupReads({ dir, print }: BenchContext): Promise<vo
     const [wall, cpu] = [wallMs, cpuMs].map((ms) => `${(ms / 1000).toFixed(1)} s`)
     const memory = `${(peakBytes / 2 ** 20).toFixed(0)} MiB`
     const name = args.filter((arg) => arg !== snapshotPath).join(' ')
-    print(`${name} --from TIME: ${wall}, ${cpu} of a processor, ${memory} (goal: ${goal})`)
+    print(`${name} --from TIME: ${wall}, ${cpu} of CPU time, ${memory} (goal: ${goal})`)
   }
 }
 

@@ -69,7 +69,7 @@ export async function benchClients({ print }: BenchContext): Promise<void> {
       { name: 'etcd3', samples: theirs.map((run) => run[metric]) },
     ] as const
   const halfGoal = { goal: { atMost: 0.5 } }
-  const startupLabel = 'client: import to first answered put'
+  const startupLabel = 'client: import to first completed put'
   print(compareSamples(startupLabel, ...sides('firstMs'), { digits: 0, unit: 'ms', ...halfGoal }))
   const memory = { digits: 0, unit: 'MiB' }
   print(compareSamples('client: memory at the end', ...sides('megabytes'), memory))
@@ -94,7 +94,7 @@ async function measureCaches({ print }: Pick<BenchContext, 'print'>, port: numbe
     const memory = { digits: 1, unit: 'MiB' }
     const memorySeries = (bytes: number) => ({ name: 'tsctl', samples: [bytes / 2 ** 20] })
     print(compareSamples(label, memorySeries(used), dataSize, { ...memory, goal: { atMost: 2 } }))
-    print(compareSamples('  with all of the process', memorySeries(rss), dataSize, memory))
+    print(compareSamples('  for the whole process', memorySeries(rss), dataSize, memory))
     const reads = { name: 'tsctl', samples: [copyNs] }
     const readsOfMap = { name: 'Map', samples: [mapNs] }
     print(compareSamples('  to read a key', reads, readsOfMap, { digits: 0, unit: 'ns' }))

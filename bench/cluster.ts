@@ -45,7 +45,7 @@ export async function benchCluster({ print }: BenchContext): Promise<void> {
     print(
       compareSamples(`${name}: latency, median`, ...sides(({ p50Ms }) => p50Ms), latencyOptions),
     )
-    print(compareSamples(`${name}: latency, 99 of 100`, ...sides(({ p99Ms }) => p99Ms), p99Options))
+    print(compareSamples(`${name}: latency, p99`, ...sides(({ p99Ms }) => p99Ms), p99Options))
   }
 }
 

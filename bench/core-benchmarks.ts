@@ -68,7 +68,7 @@ export async function benchServerLoad({ print }: BenchContext): Promise<void> {
     const time = { digits: 2, unit: 'ms' }
     print(compareSamples(`${kind}, ${inFlight} in flight`, ...sides(({ rate }) => rate), rate))
     print(compareSamples(`${kind} latency, median`, ...sides(({ p50Ms }) => p50Ms), time))
-    print(compareSamples(`${kind} latency, 99 of 100`, ...sides(({ p99Ms }) => p99Ms), time))
+    print(compareSamples(`${kind} latency, p99`, ...sides(({ p99Ms }) => p99Ms), time))
     const cost = { digits: 1, unit: 'us', goal: budgets.server[kind].cost }
     print(
       compareSamples(
@@ -141,7 +141,7 @@ export async function benchServerStart({ print }: BenchContext): Promise<void> {
     { name: 'tsctl', samples: ours },
     { name: 'etcd', samples: theirs },
   ] as const
-  print(compareSamples('server start to first answered put', ...sides, reportOptions))
+  print(compareSamples('server start to first completed put', ...sides, reportOptions))
 }
 
 /** 300,000 keys with values of 200 bytes. */
@@ -283,7 +283,7 @@ export async function benchManyPuts({ server, print }: BenchContext): Promise<vo
     await measureRun(etcdctl, ['put', `bench/run/${i}`, 'v'], { env })
   const theirs = ((performance.now() - startMs) * putCount) / etcdctlRuns
   print({
-    label: '10,000 puts: one process, one a process',
+    label: '10,000 puts: one process vs. one each',
     ours: { name: 'tsctl', text: `${((ours[0]?.wallMs ?? 0) / 1000).toFixed(2)} s` },
     theirs: {
       name: 'etcdctl',

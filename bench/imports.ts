@@ -138,7 +138,7 @@ async function timeSequentialGets({ port }: MeasuredServer, prefix: string): Pro
       const key = Buffer.from(prefix + String(index).padStart(9, '0'))
       const request = RangeRequest.encode(RangeRequest.fromPartial({ key })).finish()
       client.call(request, (isOk) =>
-        isOk ? getNext(index + 1) : reject(new Error('get was refused')),
+        isOk ? getNext(index + 1) : reject(new Error('get was rejected')),
       )
     }
     getNext(0)

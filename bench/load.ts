@@ -96,7 +96,7 @@ async function runLoad(
     const request = requests[(nextIndex++ * 4099) % requests.length] as Uint8Array
     client.call(request, (isOk) => {
       const now = performance.now()
-      if (!isOk) fail(new Error('the server refused a call'))
+      if (!isOk) fail(new Error('the server rejected a request'))
       latencies.push(now - sentAtMs)
       if (now < endMs) sendNext(client)
       else if (--activeCount === 0) completion.dispatchEvent(new Event('over'))

@@ -57,7 +57,7 @@ async function main(names: readonly string[]): Promise<void> {
   const unknownName = names.find((arg) => benchmarks[arg] === undefined)
   if (unknownName !== undefined) {
     console.error(
-      `no part is called ${unknownName}; there are: ${Object.keys(benchmarks).join(', ')}`,
+      `unknown benchmark ${unknownName}; choose from: ${Object.keys(benchmarks).join(', ')}`,
     )
     process.exitCode = 1
     return
@@ -75,7 +75,7 @@ async function main(names: readonly string[]): Promise<void> {
     }
     const bench: BenchContext = { hasEtcd, dir, server, ensureLargeKeys, print }
     print(`Node ${process.version}, ${cpus().length} processors, data in ${tmpdir()}`)
-    print('Figures are medians (smallest-largest); x is the first divided by the second.')
+    print('Values are medians (min-max); x is the first divided by the second.')
     for (const name of names.length > 0 ? names : Object.keys(benchmarks)) {
       const benchmark = benchmarks[name]
       if (benchmark === undefined) continue

@@ -72,7 +72,7 @@ export class RawClient {
     const headers = stream === 1 ? this.#firstHeaders : this.#laterHeaders
     const size = messageHeaderBytes + message.length
     this.#sendWindow -= size
-    if (this.#sendWindow < 0) this.#onClose(new Error('more in flight than the window holds'))
+    if (this.#sendWindow < 0) this.#onClose(new Error('the flow control window is exhausted'))
     const frames = Buffer.alloc(2 * frameHeaderBytes + headers.length + size)
     const header = { type: frameType.headers, flags: flag.endHeaders, stream }
     const offset =
@@ -123,7 +123,7 @@ export class RawClient {
     } else if (type === frameType.ping && (flags & flag.ack) === 0) {
       this.#send(encodeFrame({ type, flags: flag.ack, stream: 0 }, body))
     } else if (type === frameType.goaway) {
-      this.#onClose(new Error('the server said GOAWAY'))
+      this.#onClose(new Error('the server sent GOAWAY'))
     } else if (type === frameType.reset) {
       this.#completeCall(stream)
     }

@@ -141,7 +141,7 @@ async function timeCommandMs(
   const exited = once(child, 'exit').finally(() => writeSync(pipe, '\n'))
   await readAsync(pipe, { buffer: Buffer.alloc(1024) })
   const untilEventMs = performance.now() - startMs
-  if (child.exitCode !== null) throw new Error(`${program.name} watch ended by itself`)
+  if (child.exitCode !== null) throw new Error(`${program.name} watch exited unexpectedly`)
   child.kill('SIGKILL')
   await exited
   closeSync(pipe)

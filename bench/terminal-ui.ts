@@ -17,9 +17,7 @@ type TerminalProcess = ChildProcessByStdio<Writable, Readable, null>
 export async function benchTerminalUi({ dir, print }: BenchContext): Promise<void> {
   await using server = await startVisitsServer(dir)
   const env = clientEnv(server.port)
-  print(
-    `${keyCount.toLocaleString('en')} keys in one level, a terminal of 120 columns and 40 lines`,
-  )
+  print(`${keyCount.toLocaleString('en')} keys in one directory, 120x40 terminal`)
   const [firstKeysMs, lsTimesMs, latenciesMs, sizes]: [number[], number[], number[], number[]] = [
     [],
     [],

@@ -24,7 +24,7 @@ export async function benchWebUi({ dir, print }: BenchContext): Promise<void> {
   try {
     if (command.stdout === null) throw new Error('ui has no output')
     const [url] = await once(command.stdout, 'data')
-    print(`${keyCount.toLocaleString('en')} keys in one level`)
+    print(`${keyCount.toLocaleString('en')} keys in one directory`)
     await measurePage(String(url).trim(), command.pid ?? 0)
   } finally {
     await browser.close()

@@ -199,7 +199,7 @@ const { values } = parseArgs({ options: { target: { type: 'string', default: thi
 const targets = values.target === 'all' ? Object.keys(packages) : values.target.split(',')
 const unknown = targets.find((target) => !Object.hasOwn(packages, target))
 if (unknown !== undefined) {
-  console.error(`unknown target ${unknown}; there are ${Object.keys(packages).join(', ')}, and all`)
+  console.error(`unknown target ${unknown}; use ${Object.keys(packages).join(', ')}, or all`)
   process.exit(1)
 }
 const bundles = path.join(root, '.cache', `binary-${process.pid}`)

@@ -59,7 +59,7 @@ function licenseOf(folder, used) {
   const { name, version, license } = JSON.parse(read(`${folder}/package.json`))
   const file = fs.readdirSync(path.join(root, folder)).find((each) => /^licen[cs]e/i.test(each))
   const text = file === undefined ? headsOf(used.map(read)) : read(`${folder}/${file}`).trim()
-  if (text === '') throw new Error(`${name} ${version} is bundled and has no text of a license`)
+  if (text === '') throw new Error(`${name} ${version} is bundled but has no license text`)
   return `${name} ${version}: ${license}\n\n${text}`
 }
 

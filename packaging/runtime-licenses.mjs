@@ -58,8 +58,8 @@ export function runtimeLicenses({ texts, version }) {
 }
 
 const head = (version) => `The executable runs on bun ${version}, which is linked into it with the
-libraries below. Smaller parts, and whose each is, are listed at
+libraries below. Smaller components and their copyright holders are listed at
 ${github}/oven-sh/bun/blob/bun-v${version}/LICENSE.md
 
-That page also says how to build bun with another WebKit. For an executable on it, run
-\`npm run build:binary\` in the sources of tsctl with that bun in the place of the one in .cache/.`
+That page also explains how to build bun with another WebKit. To use such a build, run
+\`npm run build:binary\` in the tsctl sources after replacing the bun in .cache/ with it.`

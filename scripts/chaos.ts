@@ -26,4 +26,4 @@ await using cluster = await startProcessCluster({
 })
 const random = seededRandom(Number(values.seed))
 const result = await chaos(cluster, { rounds: Number(values.rounds), random, note: print })
-print(`every promise was kept: ${JSON.stringify(result)}`)
+print(`all checks passed: ${JSON.stringify(result)}`)

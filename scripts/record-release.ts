@@ -18,7 +18,7 @@ import { recordBackup } from './record-backup.js'
 
 const [name] = process.argv.slice(2)
 if (name === undefined || !/^[\w.]+$/.test(name)) {
-  throw new Error('say which release this is: its commit or its version')
+  throw new Error('specify the commit or version of the release')
 }
 const target = path.join(import.meta.dirname, '../fixtures/released', name)
 const work = await mkdtemp(path.join(tmpdir(), 'release-'))

@@ -51,7 +51,7 @@ async function tutorial() {
   say(`\n${bold('Watch the key in a second terminal while it changes in the first.')}`)
   await watchThreePuts()
 
-  say(`\n${bold('A lease: its keys live as long as somebody keeps it alive.')}`)
+  say(`\n${bold('A lease: its keys exist for as long as a client keeps it alive.')}`)
   const granted = await typed('lease grant 60')
   const id = /^lease ([0-9a-f]{16}) granted/.exec(granted)?.[1]
   if (id === undefined) throw new Error(`no lease id in: ${granted}`)
@@ -60,15 +60,15 @@ async function tutorial() {
   await keepAliveOnce(id)
   await typed(`lease revoke ${id}`)
   await typed('get mykey')
-  say(dim('(nothing: the key went with its lease)'))
+  say(dim('(no output: the key was deleted with its lease)'))
 
-  say(`\n${bold('A lease that runs out takes its keys with it.')}`)
+  say(`\n${bold('When a lease expires, its keys are deleted.')}`)
   await leaseRunsOut()
 
   say(`\n${bold('Save everything into a file.')}`)
   await typed('snapshot save snapshot.db')
 
-  say(`\n${bold('What etcdctl cannot say: what became of a key, and how to get it back.')}`)
+  say(`\n${bold('Beyond etcdctl: show the history of a key and restore it.')}`)
   const history = await typed('history mykey')
   const [, revision] = /(\d+) PUT .*three\n/.exec(history) ?? []
   await typed(`rollback mykey --from ${revision}`)
@@ -107,7 +107,7 @@ async function keepAliveOnce(id) {
   say(`${dim('$')} tsctl lease keep-alive ${id}`)
   const keeper = start(['lease', 'keep-alive', id])
   say(await keeper.line((text) => text.includes('keepalived')))
-  say(dim('(again and again, until it is stopped: ^C)'))
+  say(dim('(repeats until it is stopped with Ctrl-C)'))
   await keeper.stop()
 }
 
@@ -196,21 +196,21 @@ function start(args, { stderr = 'pipe', detached = false } = {}) {
 }
 
 function sayNext() {
-  say(`\n${bold('That was all of it, and everything is cleaned up.')} Next:`)
+  say(`\n${bold('The tutorial is complete, and everything is cleaned up.')} Next:`)
   const next = [
-    ['npm start -- --keep', 'the same, with a server that goes on for tries of your own'],
-    [`${command} server`, 'a server with its data in ./default.etcd'],
-    [`${command} help`, 'every command; help get has examples'],
+    ['npm start -- --keep', 'run the tutorial and keep the server for your own experiments'],
+    [`${command} server`, 'start a server with its data in ./default.etcd'],
+    [`${command} help`, 'list all commands; `help get` shows examples'],
   ]
   const width = Math.max(...next.map(([line]) => line.length))
   for (const [line, what] of next) say(`  ${line.padEnd(width)}   ${what}`)
 }
 
 function keepServing({ child }) {
-  say(`\n${bold('The server goes on.')} Talk to it:`)
+  say(`\n${bold('The server is still running.')} To use it:`)
   say(`  export ETCDCTL_ENDPOINTS=${endpoint}`)
-  say(`  ${command} ls            the keys, one level at a time`)
-  say(`  ${command} ui            the same in the browser, with the history of each`)
+  say(`  ${command} ls            list the keys, one level at a time`)
+  say(`  ${command} ui            browse the keys and their history in the web UI`)
   say(`Stop it with: kill ${child.pid}   (its data is in ${directory})`)
   child.stdout.destroy()
   child.unref()

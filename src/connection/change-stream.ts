@@ -63,7 +63,7 @@ export function openChangeStream(
         throw new RpcError(Status.unavailable, 'the stream has ended')
       } catch (error) {
         if (!isFragmented && error instanceof RpcError && error.code === Status.resourceExhausted) {
-          throw new LargeAnswerError('an answer is too large', { cause: error })
+          throw new LargeAnswerError('a watch response is too large', { cause: error })
         }
         // Prepare for the caller's next stream, which may succeed with another member or a new
         // token.

@@ -150,7 +150,7 @@ export type AuthClient = ServiceClient<'Auth'>
 
 export function methodCodec(service: string, method: string): MethodCodec {
   const codec = (services as Services)[service]?.[method]
-  if (codec === undefined) throw new Error(`etcd has no call ${service}.${method} of one answer`)
+  if (codec === undefined) throw new Error(`etcd has no unary RPC ${service}.${method}`)
   return codec()
 }
 

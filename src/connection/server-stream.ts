@@ -81,7 +81,7 @@ function unwrapRangeResponse(message: Buffer): Buffer {
   if (message.length === 0) return message
   const offset = varintEnd(message, 1, message.length)
   if (message[0] !== 0x0a || offset < 0) {
-    throw new RangeError('a piece of a range is no RangeStreamResponse')
+    throw new RangeError('a range chunk is not a valid RangeStreamResponse')
   }
   return message.subarray(offset, offset + readVarint(message, 1, offset))
 }
@@ -123,5 +123,5 @@ export async function manyRanges(
     if (range.tag === tags.range) ranges.push(response.subarray(range.from, range.to))
   }
   if (ranges.length === requests.length) return ranges
-  throw new RangeError(`${ranges.length} answers to ${requests.length} ranges`)
+  throw new RangeError(`got ${ranges.length} responses for ${requests.length} ranges`)
 }

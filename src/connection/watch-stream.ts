@@ -285,7 +285,7 @@ const encodeCreateRequest = (create: WatchCreate): Uint8Array =>
 /** Joins the fragments of one response. */
 function joinFragments(fragments: readonly WatchResponse[]): WatchResponse {
   const [first] = fragments
-  if (first === undefined) throw new Error('an answer has at least one piece')
+  if (first === undefined) throw new Error('a response must have at least one fragment')
   if (fragments.length === 1) return first
   return { ...first, fragment: false, events: fragments.flatMap(({ events }) => events) }
 }

@@ -51,7 +51,7 @@ export function serverConfig(overrides: Partial<ServerConfig>): ServerConfig {
   }
   if (config.dataDir === undefined && initialClusterMembers(config).length > 1) {
     throw new ConfigError(
-      '--data-dir is empty: such a member keeps nothing on disk, and has to be alone',
+      '--data-dir is empty: a member without a data directory must be the only member of its cluster',
     )
   }
   return config
@@ -78,7 +78,8 @@ function normalizeConfig(rawConfig: ServerConfig): ServerConfig {
   const config: ServerConfig = { ...rawConfig, ...Object.fromEntries(entries) }
   const { watchProgressNotifyIntervalMs: interval, maxRequestBytes } = config
   config.watchProgressNotifyIntervalMs = Math.max(interval, progressIntervalMinMs)
-  if (maxRequestBytes <= 0) throw new ConfigError('--max-request-bytes=0 lets no request through')
+  if (maxRequestBytes <= 0)
+    throw new ConfigError('--max-request-bytes=0 would reject every request')
   return config
 }
 

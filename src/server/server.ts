@@ -143,7 +143,8 @@ export async function startServer(
  */
 async function waitUntilReady({ ready, failed }: Member, signal?: AbortSignal): Promise<void> {
   const aborted = new Promise<Error>((resolve) => {
-    const onAbort = () => resolve(new Error('the start was given up', { cause: signal?.reason }))
+    const onAbort = () =>
+      resolve(new Error('server startup was aborted', { cause: signal?.reason }))
     if (signal?.aborted) onAbort()
     else signal?.addEventListener('abort', onAbort, { once: true })
   })

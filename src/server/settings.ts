@@ -30,22 +30,26 @@ const experimental = { wasExperimental: true } as const
 
 const member = withFlags({
   name: text('default', 'name of this member', log),
-  dataDir: directory('default.etcd', 'directory of this member; empty: keep nothing', log),
-  walDir: directory(undefined, 'directory of the log', log),
+  dataDir: directory(
+    'default.etcd',
+    'data directory of this member; empty: keep data in memory only',
+    log,
+  ),
+  walDir: directory(undefined, 'directory of the write-ahead log', log),
   listenClientUrls: urls(
     [clientUrl],
-    'where to listen for clients; port 0: a free one',
+    'URLs to listen on for clients; port 0 selects a free port',
     nonEmptyAndLogged,
   ),
-  listenClientHttpUrls: urls([], 'where to serve HTTP apart from gRPC'),
+  listenClientHttpUrls: urls([], 'URLs to serve HTTP on, separately from gRPC'),
   /** If this is empty, no peer can reach the member, so it stays a single-member cluster. */
-  listenPeerUrls: urls([peerUrl], 'where to listen for other members; empty: nowhere', log),
+  listenPeerUrls: urls([peerUrl], 'URLs to listen on for peers; empty: do not listen', log),
   /** This is also the length of one Raft tick. */
   heartbeatIntervalMs: ms(100, 'milliseconds between heartbeats', log),
   /** It must be at least five heartbeat intervals and at most 50 seconds. */
-  electionTimeoutMs: ms(1000, 'milliseconds without a leader', log),
+  electionTimeoutMs: ms(1000, 'milliseconds without a leader before an election starts', log),
   /** Entries that are applied while a checkpoint is being written do not count. */
-  snapshotCount: int(10_000, 'entries that the database file may lack', {
+  snapshotCount: int(10_000, 'applied entries that trigger a snapshot to disk', {
     ...zeroIsDefault,
     ...log,
   }),
@@ -57,72 +61,88 @@ const member = withFlags({
     keys: ['experimental-snapshot-catch-up-entries'],
   }),
   /** A negative value disables the quota. */
-  quotaBackendBytes: signed(0, 'size of the database that raises an alarm; 0: 2 GiB', log),
+  quotaBackendBytes: signed(0, 'database size in bytes that raises an alarm; 0: 2 GiB', log),
   bootstrapDefragThresholdMegabytes: signed(
     0,
-    'unused MB in the database file from which a start rewrites it; 0: never',
+    'defragment at startup if this many MB can be freed; 0: never',
     experimental,
   ),
   /** The limit applies to the request as it is encoded in the Raft log. */
-  maxRequestBytes: int(1.5 * 1024 * 1024, 'largest request', log),
-  maxTxnOps: int(128, 'most operations in a transaction'),
-  maxConcurrentStreams: int(4_294_967_295, 'most calls on a connection; 0: no limit', {
+  maxRequestBytes: int(1.5 * 1024 * 1024, 'maximum request size in bytes', log),
+  maxTxnOps: int(128, 'maximum number of operations in a transaction'),
+  maxConcurrentStreams: int(4_294_967_295, 'maximum concurrent calls per connection; 0: no limit', {
     ...zeroIsDefault,
     ...log,
   }),
   /** A client that pings more often than this is disconnected. */
-  grpcKeepaliveMinTimeMs: duration(5_000, 'a client may ping this often'),
-  grpcKeepaliveIntervalMs: duration(2 * 60 * 60 * 1000, 'silence before a client is pinged'),
-  grpcKeepaliveTimeoutMs: duration(20_000, 'time to answer before it is cut'),
-  watchProgressNotifyIntervalMs: duration(10 * 60 * 1000, 'between progress reports', {
-    ...zeroIsDefault,
-    ...experimental,
-  }),
-  enableGrpcGateway: toggle(true, 'serve the API as JSON, too'),
+  grpcKeepaliveMinTimeMs: duration(5_000, 'minimum interval between pings from a client'),
+  grpcKeepaliveIntervalMs: duration(2 * 60 * 60 * 1000, 'idle time before a client is pinged'),
+  grpcKeepaliveTimeoutMs: duration(20_000, 'time to wait for a ping response before disconnecting'),
+  watchProgressNotifyIntervalMs: duration(
+    10 * 60 * 1000,
+    'interval between watch progress notifications',
+    {
+      ...zeroIsDefault,
+      ...experimental,
+    },
+  ),
+  enableGrpcGateway: toggle(true, 'also serve the API as JSON over HTTP'),
   /** This is only suitable for disposable servers. */
-  unsafeNoFsync: toggle(false, 'answer before the log is on disk'),
+  unsafeNoFsync: toggle(false, 'respond before the log is synced to disk; risks data loss'),
 })
 
 const cluster = withFlags({
-  initialAdvertisePeerUrls: urls([peerUrl], 'where members are told to come', nonEmptyAndLogged),
-  advertiseClientUrls: urls([clientUrl], 'where clients are told to come', nonEmptyAndLogged),
+  initialAdvertisePeerUrls: urls(
+    [peerUrl],
+    'peer URLs to advertise to other members',
+    nonEmptyAndLogged,
+  ),
+  advertiseClientUrls: urls([clientUrl], 'client URLs to advertise to clients', nonEmptyAndLogged),
   /** The list includes this member. */
   initialCluster: text(`default=${peerUrl}`, 'members of a new cluster: name=url,...', log),
   // An empty value is an error, because a user who left it empty by mistake may have meant to join
   // a cluster.
-  initialClusterState: choice(['new', 'existing'])('new', 'new, or existing to join', {
-    isEmptyDefault: false,
-    ...log,
-  }),
-  initialClusterToken: text('etcd-cluster', 'keeps clusters apart', log),
+  initialClusterState: choice(['new', 'existing'])(
+    'new',
+    'new, or existing to join a running cluster',
+    {
+      isEmptyDefault: false,
+      ...log,
+    },
+  ),
+  initialClusterToken: text(
+    'etcd-cluster',
+    'token that distinguishes this cluster from others',
+    log,
+  ),
   /** The members never agree on a cluster version that is newer than this. */
-  maxClusterVersion: version(clusterVersion, 'lets older members join: 3.4, 3.5 ...'),
-  preVote: toggle(true, 'ask before a campaign', log),
-  forceNewCluster: toggle(false, 'go on without the other members', log),
-  initialCorruptCheck: toggle(false, 'compare data before serving', {
+  maxClusterVersion: version(
+    clusterVersion,
+    'highest cluster version, so that older members can join: 3.4, 3.5 ...',
+  ),
+  preVote: toggle(true, 'run a pre-vote before starting an election', log),
+  forceNewCluster: toggle(false, 'remove all other members and start as a one-member cluster', log),
+  initialCorruptCheck: toggle(false, 'check for data corruption before serving', {
     flag: 'experimental-initial-corrupt-check',
     gate: 'InitialCorruptCheck',
     log: 'initial-corrupt-check',
   }),
   /** Writes the remaining TTL of long leases to the Raft log, for the next leader. */
-  leaseCheckpoint: toggle(false, 'keep what leases have left', {
+  leaseCheckpoint: toggle(false, 'preserve the remaining TTL of leases across leader changes', {
     flag: 'experimental-enable-lease-checkpoint',
     gate: 'LeaseCheckpoint',
   }),
   /** This server always persists lease checkpoints. */
-  leaseCheckpointPersist: toggle(false, 'on disk, too', {
+  leaseCheckpointPersist: toggle(false, 'also persist the remaining TTL of leases to disk', {
     flag: 'experimental-enable-lease-checkpoint-persist',
     gate: 'LeaseCheckpointPersist',
   }),
-  corruptCheckTimeMs: duration(0, 'between comparisons; 0: none', {
+  corruptCheckTimeMs: duration(0, 'interval between corruption checks; 0: off', {
     ...experimental,
     log: 'corrupt-check-time-interval',
   }),
-  strictReconfigCheck: toggle(
-    true,
-    'refuse changes of the membership that would cost the majority',
-  ),
-  maxLearners: int(1, 'learners at a time; the same for all members', {
+  strictReconfigCheck: toggle(true, 'reject membership changes that would cause a loss of quorum'),
+  maxLearners: int(1, 'maximum number of learners; must be the same on all members', {
     ...experimental,
     ...log,
   }),
@@ -131,12 +151,12 @@ const cluster = withFlags({
 const compaction = withFlags({
   autoCompactionMode: choice(['periodic', 'revision'])('periodic', 'periodic or revision', log),
   autoCompactionRetention: retention(0, 'hours, a duration, or revisions; 0: off', log),
-  compactHashCheck: toggle(false, 'the leader compares what compactions left behind', {
+  compactHashCheck: toggle(false, 'make the leader compare the compaction hashes of all members', {
     flag: 'experimental-compact-hash-check-enabled',
     former: ['compact-hash-check-enabled'],
     gate: 'CompactHashCheck',
   }),
-  compactHashCheckTimeMs: duration(60_000, 'between these comparisons', {
+  compactHashCheckTimeMs: duration(60_000, 'interval between compaction hash checks', {
     ...experimental,
     log: 'compact-check-time-interval',
   }),
@@ -160,37 +180,37 @@ const pemFile = (about: string) => file(undefined, about)
 const clientPort = inSection('client-transport-security', {
   certFile: pemFile('certificate of the client port'),
   keyFile: pemFile('private key of the client port'),
-  trustedCaFile: pemFile('authority that clients must be vouched for by'),
-  clientCertAuth: toggle(false, "take a certificate's common name for its user"),
-  autoTls: toggle(false, 'make a certificate for the client port'),
-  clientCertAllowedCn: names([], "common names that clients' certificates may have", {
+  trustedCaFile: pemFile('CA certificate for verifying client certificates'),
+  clientCertAuth: toggle(false, "use a client certificate's common name as the user name"),
+  autoTls: toggle(false, 'generate a self-signed certificate for the client port'),
+  clientCertAllowedCn: names([], 'allowed common names in client certificates', {
     isKeyOnly: true,
   }),
-  clientCertAllowedHostname: names([], "hosts that clients' certificates may be for"),
-  clientCrlFile: file(undefined, 'certificates of clients that were revoked', {
+  clientCertAllowedHostname: names([], 'allowed host names in client certificates'),
+  clientCrlFile: file(undefined, 'revocation list for client certificates', {
     keys: ['ClientTLSInfo.CRLFile'],
   }),
 })
 
 const peerPort = inSection('peer-transport-security', {
-  peerCertFile: pemFile('certificate shown to other members'),
+  peerCertFile: pemFile('certificate presented to peers'),
   peerKeyFile: pemFile('private key of that certificate'),
-  peerTrustedCaFile: pemFile('authority of the other members'),
-  peerClientCertAuth: toggle(false, 'with an authority members are always checked'),
-  peerClientCertFile: pemFile('certificate shown when dialling members, when it is another'),
+  peerTrustedCaFile: pemFile('CA certificate for verifying peer certificates'),
+  peerClientCertAuth: toggle(false, 'verify peer certificates; always on if a peer CA is set'),
+  peerClientCertFile: pemFile('separate certificate for outgoing peer connections'),
   peerClientKeyFile: pemFile('private key of that certificate'),
-  peerCertAllowedCn: commonNames([], 'common names that other members may have'),
-  peerCertAllowedHostname: names([], "hosts that other members' certificates may be for"),
-  peerCrlFile: file(undefined, 'certificates of members that were revoked', {
+  peerCertAllowedCn: commonNames([], 'allowed common names in peer certificates'),
+  peerCertAllowedHostname: names([], 'allowed host names in peer certificates'),
+  peerCrlFile: file(undefined, 'revocation list for peer certificates', {
     keys: ['PeerTLSInfo.CRLFile'],
   }),
   peerSkipClientSanVerification: toggle(
     false,
-    'let members come from addresses that their certificates do not name',
+    'accept peers from addresses that their certificates do not list',
     experimental,
   ),
   /** Peers do not verify the identity in such a certificate. */
-  peerAutoTls: toggle(false, 'make a certificate for the other members'),
+  peerAutoTls: toggle(false, 'generate a self-signed certificate for peer connections'),
 })
 
 const tlsVersion = choice(['TLS1.2', 'TLS1.3'])
@@ -199,42 +219,42 @@ export const portTlsSettings = withFlags({
   ...clientPort,
   ...peerPort,
   /** An empty list selects the default cipher suites of Node.js. */
-  cipherSuites: names([], 'suites of TLS 1.2, comma separated'),
+  cipherSuites: names([], 'TLS 1.2 cipher suites, comma-separated'),
   tlsMinVersion: tlsVersion('TLS1.2', 'TLS1.2 or TLS1.3'),
   /** Undefined selects the newest supported version. */
   tlsMaxVersion: tlsVersion(undefined, 'TLS1.2 or TLS1.3'),
   // etcd treats 0 in a configuration file as the default, but exits if the flag is 0.
   selfSignedCertValidityYears: int(
     1,
-    'years that a certificate is good that the server makes',
+    'validity of self-signed certificates in years',
     zeroIsDefault,
   ),
 })
 
 const access = withFlags({
   ...portTlsSettings,
-  cors: origins(['*'], 'origins that may read answers over HTTP; *: all', log),
-  hostWhitelist: origins(['*'], 'names for this server in HTTP without TLS; *: all', log),
+  cors: origins(['*'], 'origins allowed to make cross-origin requests; *: all', log),
+  hostWhitelist: origins(['*'], 'host names accepted in HTTP requests without TLS; *: all', log),
   authToken: token({ kind: 'simple' }, 'kind of token: simple, or jwt,sign-method=...'),
-  authTokenTtlSeconds: int(300, 'seconds that a simple token lives unused', zeroIsDefault),
+  authTokenTtlSeconds: int(300, 'seconds until an unused simple token expires', zeroIsDefault),
   /**
    * Hashing takes 2 to the power of this many rounds. A value that is out of range is replaced by
    * 10.
    */
-  bcryptCost: int(10, 'work of hashing a password, 4 to 31'),
+  bcryptCost: int(10, 'bcrypt cost for hashing passwords, 4 to 31'),
 })
 
 const monitoring = withFlags({
-  metrics: choice(['basic', 'extensive'])('basic', 'basic, or extensive: with durations of calls'),
-  listenMetricsUrls: urls([], 'where to serve metrics and health alone', log),
+  metrics: choice(['basic', 'extensive'])('basic', 'basic, or extensive to include call durations'),
+  listenMetricsUrls: urls([], 'URLs that serve only metrics and health checks', log),
   warningApplyDurationMs: duration(
     100,
-    'warn of requests that take longer to apply or to read',
+    'warn about requests that take longer to apply or read',
     experimental,
   ),
   warningUnaryRequestDurationMs: duration(
     300,
-    'warn of calls that take longer, waiting included',
+    'warn about calls that take longer, including wait time',
     experimental,
   ),
 })
@@ -242,15 +262,15 @@ const monitoring = withFlags({
 /** The log settings are separate, because the program that hosts a member configures logging. */
 export const logSettings = withFlags({
   level: level('info', 'debug, info, warn, error, panic or fatal', { flag: 'log-level' }),
-  outputs: names(['default'], 'stderr, stdout and files that the log goes to', {
+  outputs: names(['default'], 'log destinations: stderr, stdout or file paths', {
     flag: 'log-outputs',
     former: ['log-output'],
     isEmptyDefault: true,
   }),
-  format: choice(['json', 'console'])('json', 'json, or console: for people', {
+  format: choice(['json', 'console'])('json', 'json, or console for human-readable lines', {
     flag: 'log-format',
   }),
-  isRotated: toggle(false, 'begin a new file when the log is full', {
+  isRotated: toggle(false, 'rotate the log file when it reaches its maximum size', {
     flag: 'enable-log-rotation',
   }),
   rotation: json('{}', 'maxsize (MB), maxage (days), maxbackups, localtime, compress', {

@@ -172,7 +172,7 @@ describe('protected keys', () => {
     expect(await keys()).toBe(before)
   })
 
-  test('so is the end of a lease that they hang on', async () => {
+  test('so is the revoke lease that they hang on', async () => {
     const [, id = ''] =
       /lease (\S+) granted/.exec(`${(await open('lease', 'grant', '600')).stdout}`) ?? []
     await open('put', '/registry/events/a', '1', `--lease=${id}`)

@@ -169,7 +169,7 @@ const testOf = (runner: string, more: string): string => `${more}
   test('reads what it wrote', async () => {
     const etcd = await server.etcd()
     await etcd.put('a', '1')
-    if ((await etcd.get('a')) !== '1') throw new Error('it is not there')
+    if ((await etcd.get('a')) !== '1') throw new Error('no backup was found there')
   })`
 
 const sharing = `import { appendFile } from 'node:fs/promises'

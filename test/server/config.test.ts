@@ -5,7 +5,7 @@ import { ConfigError, type ServerConfig, serverConfig } from '../../src/server/c
 const refused: readonly (readonly [given: Partial<ServerConfig>, problem: string])[] = [
   [{ heartbeatIntervalMs: 0 }, '--heartbeat-interval must be >0 (set to 0ms)'],
   [{ electionTimeoutMs: 0 }, '--election-timeout must be >0 (set to 0ms)'],
-  [{ maxRequestBytes: 0 }, '--max-request-bytes=0 lets no request through'],
+  [{ maxRequestBytes: 0 }, '--max-request-bytes=0 would reject every request'],
   [
     { heartbeatIntervalMs: 100, electionTimeoutMs: 499 },
     '--election-timeout[499ms] should be at least as 5 times as --heartbeat-interval[100ms]',
@@ -36,7 +36,7 @@ const refused: readonly (readonly [given: Partial<ServerConfig>, problem: string
   ],
   [
     { dataDir: undefined, initialCluster: 'default=http://localhost:2380,b=http://127.0.0.1:2390' },
-    '--data-dir is empty: such a member keeps nothing on disk, and has to be alone',
+    '--data-dir is empty: a member without a data directory must be the only member of its cluster',
   ],
 ]
 

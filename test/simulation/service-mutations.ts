@@ -43,7 +43,7 @@ export const serviceMutations: readonly Mutation[] = [
       }),
   },
   {
-    name: 'the end of a lease that a former leader wanted is passed on to the next',
+    name: 'the revoke lease that a former leader wanted is passed on to the next',
     isRare: true,
     plot: lateRevocation,
     install: () =>

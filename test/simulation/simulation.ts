@@ -32,7 +32,7 @@ export interface SimulationOptions {
 
 export interface SimulationResult {
   seed: number
-  /** Undefined: every promise was kept. */
+  /** Undefined: all checks passed. */
   failure: string | undefined
   trace: readonly string[]
   /** The same for the same seed. */

@@ -12,7 +12,7 @@ function noArguments(commandName: string) {
 }
 
 export const alarmCommand = defineGroup({
-  list: subcommand('Prints the alarms that are raised', {
+  list: subcommand('Lists the active alarms', {
     options: noArguments('list'),
     async run(ctx) {
       const budget = ctx.commandBudget()

@@ -37,10 +37,10 @@ async function succeeds(code: EtcdError['code'], call: () => Promise<unknown>): 
 
 export const authCommand = defineGroup({
   'can-i': {
-    summary: 'Prints whether the current user may read or write a key',
+    summary: 'Checks whether the current user may read or write a key',
     command: canICommand,
   },
-  disable: subcommand('Allows requests without a user', {
+  disable: subcommand('Disables authentication', {
     options: noArguments('disable'),
     async run(ctx) {
       await requireSingleCluster(ctx)
@@ -50,7 +50,7 @@ export const authCommand = defineGroup({
       await ctx.write('Authentication Disabled\n')
     },
   }),
-  enable: subcommand('Requires a user for every request, with the permissions of its roles', {
+  enable: subcommand('Enables authentication', {
     options: noArguments('enable'),
     /**
      * Grants the root role to the root user if it is missing, because authentication could not be

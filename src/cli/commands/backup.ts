@@ -33,23 +33,23 @@ async function compare(
   }
   if (comparison.kind === 'different') throw new CommandError(comparison.problem, { exitCode: 1 })
   const lagText = `the backup ends at revision ${comparison.last}, the cluster is at ${revision}`
-  throw new CommandError(`${lagText}: does \`backup follow\` run?`, { exitCode: 1 })
+  throw new CommandError(`${lagText}: is \`backup follow\` running?`, { exitCode: 1 })
 }
 
 export const backupCommand = defineGroup({
   follow: {
-    summary: 'Keeps a backup of a cluster up to date until it is stopped',
+    summary: 'Backs up a cluster continuously until it is stopped',
     command: followCommand,
   },
   status: {
-    summary: 'Prints how recent a backup is, and what it lacks',
+    summary: 'Prints how current a backup is and whether it has gaps',
     command: statusCommand,
   },
   verify: subcommand('Checks that a backup can be read and matches the cluster', {
     declareArgs: (command) =>
       command
         .argument('<folder>')
-        .option('--live', 'also compare it with the hash of the running cluster', false),
+        .option('--live', 'also compare its hash with that of the running cluster', false),
     options: ({ live }, args) => ({ folder: requireFolderArg(args, 'verify'), isLive: live }),
     /**
      * Reads the whole backup and rebuilds each snapshot from the previous one. With --live, also
@@ -83,12 +83,13 @@ export const backupCommand = defineGroup({
     declareArgs: (command) =>
       command
         .argument('<folder>')
-        .option('--keep-for <duration>', 'how much history to keep: 14d, 12h', parseLongDurationMs)
-        .option('--dry-run', 'only print what would be removed', false),
+        .option('--keep-for <duration>', 'retention period (e.g. 14d, 12h)', parseLongDurationMs)
+        .option('--dry-run', 'list the files without removing them', false),
     options(flags, args) {
       const folder = requireFolderArg(args, 'prune')
       const { keepFor: keepMs, dryRun: isDryRun } = flags
-      if (keepMs === undefined) throw new UsageError('say how much history to keep: --keep-for 14d')
+      if (keepMs === undefined)
+        throw new UsageError('a retention period is required: --keep-for 14d')
       if (keepMs < 0) throw new UsageError('--keep-for cannot be negative')
       return { folder, keepMs, isDry: isDryRun }
     },

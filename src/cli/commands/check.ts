@@ -38,7 +38,7 @@ const datascaleLoads: Loads<DatascaleOptions> = {
 
 const declareCheckFlags = (prefix: string) => (command: ArgsDeclaration) =>
   command
-    .option('--load <string>', 's(mall), m(edium), l(arge) or xl (xLarge)', 's')
+    .option('--load <string>', 'workload size: s(mall), m(edium), l(arge) or xl (xLarge)', 's')
     .option('--prefix <string>', 'prefix of the keys that the check writes', prefix)
     .option('--auto-compact', 'compact the history of these keys afterwards', false)
     .option('--auto-defrag', 'defragment the endpoints afterwards', false)
@@ -64,12 +64,9 @@ export const checkCommand = defineGroup({
     options: datascaleOptions,
     run: runDatascale,
   }),
-  perf: subcommand(
-    'Checks how many writes per second the cluster can do, and how fast it answers',
-    {
-      declareArgs: declareCheckFlags('/etcdctl-check-perf/'),
-      options: perfOptions,
-      run: runPerf,
-    },
-  ),
+  perf: subcommand('Checks the write throughput and latency of the cluster', {
+    declareArgs: declareCheckFlags('/etcdctl-check-perf/'),
+    options: perfOptions,
+    run: runPerf,
+  }),
 })

@@ -18,7 +18,7 @@ export const compactionCommand = defineCommand({
   declareArgs: (command) =>
     command
       .argument('[revision]')
-      .option('--physical', 'wait until the space of old revisions is free', false)
+      .option('--physical', 'wait until the old revisions are physically removed', false)
       .option('--keep <revisions>', 'keep this many revisions before the newest one', parseInt64),
   options: compactionOptions,
   async run(ctx, { revision: requestedRevision, keep, physical }) {
@@ -38,7 +38,7 @@ export function compactionOptions(
   const [text, ...rest] = args
   if (keep !== undefined) {
     if (args.length > 0) throw new UsageError('compaction takes a revision or --keep, not both')
-    if (keep < 0n) throw new UsageError(`--keep ${keep}: nothing newer than now can be compacted`)
+    if (keep < 0n) throw new UsageError(`--keep ${keep}: the value must not be negative`)
     return { revision: 0n, keep, physical }
   }
   if (text === undefined || rest.length > 0) {
@@ -68,7 +68,7 @@ async function revisionForKeep(
   const currentRevision = BigInt(header?.revision ?? '0')
   const revision = currentRevision - keep
   if (revision > 0n) {
-    ctx.warn(`the newest revision is ${currentRevision}; history before ${revision} will be gone\n`)
+    ctx.warn(`the newest revision is ${currentRevision}; discarding history before ${revision}\n`)
     return revision
   }
   ctx.warn(`nothing to compact: there are only ${currentRevision} revisions\n`)

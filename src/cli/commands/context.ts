@@ -28,14 +28,10 @@ const appendPrefixes = (arg: string, previous: unknown): readonly string[] => [
 
 const declareContextFlags = <Flags>(command: ArgsDeclaration<Flags>) =>
   command
-    .option('--read-only', 'refuse every write to this cluster')
-    .option(
-      '--protect <prefix>',
-      'refuse deletions below this prefix; repeat for more',
-      appendPrefixes,
-    )
+    .option('--read-only', 'reject all writes to this cluster')
+    .option('--protect <prefix>', 'reject deletions under this prefix (repeatable)', appendPrefixes)
     .option('--password-command <command>', 'command that prints the password of the user')
-    .option('--backup <folder>', 'backup that follows this cluster: --from @20m reads it')
+    .option('--backup <folder>', 'continuous backup of this cluster, used by --from @20m')
 
 /** Persisted format: the fields of a saved context that are not global flags. */
 type StoredContextFields = {
@@ -71,14 +67,14 @@ const absoluteLocation = (location: string): string =>
 function parseNewContextName([name, ...rest]: readonly string[]): string {
   if (name === undefined || rest.length > 0) throw new UsageError('a context needs one name')
   if (/^[\p{L}\p{N}_][\p{L}\p{N}_.-]*$/u.test(name) && !/^\d+$/.test(name)) return name
-  const rule = 'letters, digits, dots, dashes and underscores, and not digits alone'
-  throw new UsageError(`${JSON.stringify(name)} cannot name a context: ${rule}`)
+  const rule = 'use letters, digits, dots, dashes and underscores, but not only digits'
+  throw new UsageError(`${JSON.stringify(name)} is not a valid context name: ${rule}`)
 }
 
 const requireContextName = (args: readonly string[]): string => {
   const [name, ...rest] = args
   if (name !== undefined && rest.length === 0) return name
-  throw new UsageError('it needs exactly one context name')
+  throw new UsageError('this command needs exactly one context name')
 }
 
 const loadContexts = (ctx: CommandContext): Promise<Contexts> =>
@@ -100,7 +96,7 @@ async function saveContext(
   const isCurrent = contexts.current === name
   if (ctx.stderr.isTTY && !isCurrent)
     ctx.warn(
-      `use it with --context ${name}, or always: ${formatSuggestedCommand(['context', 'use', name])}\n`,
+      `use it with --context ${name}, or make it the default: ${formatSuggestedCommand(['context', 'use', name])}\n`,
     )
 }
 
@@ -182,7 +178,8 @@ async function runShow(ctx: CommandContext, { name, isEffective }: ShowOptions):
   }
   const contexts = await loadContexts(ctx)
   const contextName = name ?? ctx.settings.context?.name
-  if (contextName === undefined) throw new UsageError('no context is in use; name one', 1)
+  if (contextName === undefined)
+    throw new UsageError('no context is in use; specify a context name', 1)
   const context = contexts.context(contextName, true)
   const rows = [
     { setting: 'name', value: contextName },
@@ -198,7 +195,8 @@ async function runShow(ctx: CommandContext, { name, isEffective }: ShowOptions):
     out.text(`${setting}: ${value}\n`),
   )
   const unknownFields = contexts.unknownFields(contextName)
-  if (unknownFields.length > 0) ctx.warn(`not known to this version: ${unknownFields.join(', ')}\n`)
+  if (unknownFields.length > 0)
+    ctx.warn(`fields unknown to this version: ${unknownFields.join(', ')}\n`)
 }
 
 function contextOnlyRows({ guard, passwordCommand, backup }: ReturnType<Contexts['context']>) {
@@ -238,11 +236,11 @@ function effectiveRows({ settings }: CommandContext): ShowRow[] {
 }
 
 const noOptions = (_flags: unknown, args: readonly string[]): undefined => {
-  if (args.length > 0) throw new UsageError('it takes no arguments')
+  if (args.length > 0) throw new UsageError('this command takes no arguments')
 }
 
 export const contextCommand = defineGroup({
-  set: subcommand('Stores a cluster under a name, or changes it', {
+  set: subcommand('Creates or updates a context', {
     declareArgs: (command) => declareContextFlags(command.argument('<name>')),
     options(flags, args, line) {
       const fields: ContextFields = { ...fieldsFromFlags(line), ...toStoredFields(flags) }
@@ -254,14 +252,14 @@ export const contextCommand = defineGroup({
       const usesEnv = isNew ? !hasEndpoints : Object.keys(fields).length === 0
       const newFields = usesEnv ? { ...fieldsFromEnv(ctx.env), ...fields } : fields
       if (!isNew && Object.keys(newFields).length === 0) {
-        throw new UsageError('nothing to change: give flags, or set variables of ETCDCTL_')
+        throw new UsageError('nothing to change: pass flags or set ETCDCTL_ environment variables')
       }
       await saveContext(ctx, name, newFields)
     },
   }),
-  use: subcommand('Chooses the context for all later commands', {
+  use: subcommand('Sets the default context', {
     declareArgs: (command) =>
-      command.argument('[name]').option('--none', 'use no context any more', false),
+      command.argument('[name]').option('--none', 'clear the default context', false),
     options({ none }, args) {
       if (!none) return { name: requireContextName(args) }
       if (args.length > 0) throw new UsageError('--none takes no name')
@@ -292,7 +290,7 @@ export const contextCommand = defineGroup({
     declareArgs: (command) =>
       command
         .argument('[name]')
-        .option('--effective', 'print every setting of this command and its source', false),
+        .option('--effective', 'print the effective value and origin of every setting', false),
     options({ effective }, args): ShowOptions {
       const [name, ...rest] = args
       if (rest.length > 0) throw new UsageError('show takes one context')
@@ -316,7 +314,7 @@ export const contextCommand = defineGroup({
       if (current === name && ctx.stderr.isTTY) ctx.warn('no context is in use now\n')
     },
   }),
-  import: subcommand('Creates a context from the files of kubeadm on a control plane', {
+  import: subcommand('Creates a context from kubeadm files on a control plane node', {
     declareArgs: (command) =>
       declareContextFlags(
         command
@@ -327,9 +325,7 @@ export const contextCommand = defineGroup({
     options({ name, ...flags }, args) {
       const [kind, folder = kubeadmFolder, ...rest] = args
       if (kind !== 'kubeadm' || rest.length > 0) {
-        throw new UsageError(
-          'context import reads the files of kubeadm: context import kubeadm [DIR]',
-        )
+        throw new UsageError('only kubeadm is supported: context import kubeadm [DIR]')
       }
       // Protect /registry/ by default, because a careless `del` there destroys the Kubernetes
       // cluster.

@@ -44,8 +44,8 @@ export const copyCommand = defineCommand({
         .option('--from <source>', fromFlagHelp, parseSourceFlag)
         .option('--to <cluster>', 'copy into this cluster (URL or context)', parseSourceFlag)
         .option('--if-absent', 'skip keys that already exist', false)
-        .option('--prune', 'delete keys below the new prefix that the source does not have', false)
-        .option('--separator <string>', 'separator between names', '/'),
+        .option('--prune', 'delete keys under the new prefix that are not in the source', false)
+        .option('--separator <string>', 'separator between key path segments', '/'),
     ),
   options(flags, args): CopyOptions {
     const { from, to, ifAbsent: onlyNew, prune, separator: separatorText, ...plan } = flags
@@ -66,7 +66,7 @@ export const copyCommand = defineCommand({
     // The prefixes may overlap if the source is a file, because writes do not change it.
     const isSameCluster = to === undefined && from?.kind !== 'path'
     if (isSameCluster && (prefix === newPrefix || (prune && areNested(prefix, newPrefix)))) {
-      throw new UsageError('the prefixes overlap: the copy would change what is copied')
+      throw new UsageError('the prefixes overlap: the copy would modify its own source')
     }
     return { ...plan, source, destination, from, to, onlyNew, prune }
   },

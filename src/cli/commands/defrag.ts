@@ -15,10 +15,10 @@ export const defragCommand = defineCommand({
   declareArgs: (command) =>
     declareDataDirFlag(
       command
-        .option('--cluster', 'all endpoints of all members', false)
+        .option('--cluster', 'use the endpoints of all cluster members', false)
         .option(
           '--rolling',
-          'with --cluster: one member at a time, each healthy before the next, the leader last',
+          'with --cluster: wait for each member to recover, and process the leader last',
           false,
         ),
     ),

@@ -27,10 +27,10 @@ export interface DelOptions {
 
 const declareArgs = (command: ArgsDeclaration) =>
   declareRangeArgs(command)
-    .option('--prev-kv', 'print the pairs that were deleted', false)
-    .option('--range', 'two arguments are a range: delete it without a delay', false)
-    .option('--dry-run', 'only print the keys that would be deleted', false)
-    .option('--yes', 'on a terminal, do not ask before many keys are deleted', false)
+    .option('--prev-kv', 'print the deleted keys and values', false)
+    .option('--range', 'delete the range given by two arguments without a delay', false)
+    .option('--dry-run', 'print the keys without deleting them', false)
+    .option('--yes', 'skip the confirmation prompt when deleting many keys', false)
 
 export const delCommand = defineCommand({
   declareArgs,

@@ -42,24 +42,24 @@ export const diffCommand = defineCommand({
       .argument('[other-prefix]')
       .option(
         '--from <source>',
-        'what was: a revision, a backup (FILE@REV), an export or a cluster',
+        'old side: a revision, a backup (FILE@REV), an export or a cluster',
         parseSourceFlag,
       )
       .option(
         '--to <source>',
-        'what is; without it, as without --from, the cluster now',
+        'new side; like --from, it defaults to the current cluster state',
         parseSourceFlag,
       )
-      .option('--keys-only', 'only print which keys differ', false)
-      .option('--exit-code', 'end with exit code 7 if something differs', false)
-      .option('--separator <string>', 'separator between names', '/')
+      .option('--keys-only', 'print only the keys that differ', false)
+      .option('--exit-code', 'exit with code 7 if there are differences', false)
+      .option('--separator <string>', 'separator between key path segments', '/')
       .option('--decode', 'decode values, and compare Kubernetes objects and JSON by field', false)
       .option(...encryptionConfigFlag),
   options(flags, args): DiffOptions {
     const [prefix = '', otherPrefix, ...rest] = args
     const { from, to, keysOnly, exitCode: failsOnDifference } = flags
     if (rest.length > 0) {
-      throw new UsageError('diff takes one prefix or two; --from and --to say where to read them')
+      throw new UsageError('diff takes at most two prefixes; use --from and --to for sources')
     }
     if (
       from === undefined &&
@@ -67,7 +67,7 @@ export const diffCommand = defineCommand({
       (otherPrefix === undefined || otherPrefix === prefix)
     ) {
       throw new UsageError(
-        'diff needs --from or --to, or a second prefix: the cluster now is equal to itself',
+        'diff needs --from or --to, or a second prefix: there is nothing to compare with',
       )
     }
     const separator = parseSeparator(flags.separator)

@@ -37,10 +37,10 @@ export const doctorCommand = defineCommand({
         '--from <source>',
         'check a data directory, a snapshot, a backup, or the objects in a cluster',
       )
-      .option('--strict', 'also end with exit code 1 for a warning', false)
+      .option('--strict', 'also exit with code 1 on warnings', false)
       .addOption<{ timeout: number }>(
         command
-          .createOption('--timeout <duration>', 'how long each question to a member may take')
+          .createOption('--timeout <duration>', 'timeout for each request to a member')
           .default(defaultTimeoutMs, '1s')
           .argParser(parseShortDurationMs),
       ),

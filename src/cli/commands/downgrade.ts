@@ -40,7 +40,7 @@ export const downgradeCommand = defineGroup({
     options: targetOptions('enable'),
     run: runDowngrade,
   }),
-  validate: subcommand('Checks whether the cluster could go back to an older version', {
+  validate: subcommand('Checks whether the cluster can be downgraded to a version', {
     declareArgs: (command) => command.argument('<TARGET_VERSION>'),
     options: targetOptions('validate'),
     run: runDowngrade,

@@ -18,9 +18,9 @@ export const duCommand = defineCommand({
   declareArgs: (command) =>
     command
       .argument('[prefix]')
-      .option('--depth <int>', 'print the names of this many levels', parseSafeInt, 1)
+      .option('--depth <int>', 'number of levels to print', parseSafeInt, 1)
       .option('--from <source>', fromFlagHelp, parseSourceFlag)
-      .option('--separator <string>', 'separator between names', '/'),
+      .option('--separator <string>', 'separator between key path segments', '/'),
   options(flags, args) {
     const [prefix = '', ...rest] = args
     if (rest.length > 0) throw new UsageError('du takes one prefix')
@@ -49,7 +49,7 @@ export const duCommand = defineCommand({
         for (const cell of cells) if (cell !== undefined) out.text(`${cell.padStart(8)} `)
         out.text(' ').line(path)
       })
-      if (omittedCount > 0) ctx.warn(`${omittedCount} smaller names are not listed\n`)
+      if (omittedCount > 0) ctx.warn(`${omittedCount} smaller entries are not listed\n`)
       if (names.length === 0) await reportNoKeys(ctx, source, directory)
       else if (ctx.stderr.isTTY) ctx.warn(`${formatTotal(total)}\n`)
     })

@@ -22,7 +22,7 @@ export const editCommand = defineCommand({
       .argument('<key>')
       .option(
         '--decode',
-        'show one-line JSON on several lines; it is stored on one line again',
+        'pretty-print single-line JSON for editing, and store it on one line again',
         false,
       ),
   options({ decode }, args) {
@@ -38,7 +38,7 @@ export const editCommand = defineCommand({
     const [kv] = kvs
     if (kv === undefined) {
       throw new CommandError(
-        `there is no key ${displayText(key)}; \`tsctl put\` makes one`,
+        `there is no key ${displayText(key)}; create it with \`tsctl put\``,
         generalFailure,
       )
     }
@@ -101,7 +101,7 @@ export async function editValue<T>(
 const editDurationMsMin = 1000
 
 const waitHint =
-  'The editor ended at once. If it has its own window, it needs a flag to wait: ' +
+  'The editor exited immediately. If it opens its own window, it needs a flag to wait: ' +
   'EDITOR="code --wait"\n'
 
 const generalFailure = { exitCode: 1 } as const
@@ -113,9 +113,9 @@ const generalFailure = { exitCode: 1 } as const
 function requireEditable({ key, value }: { key: Buffer; value: Buffer }): void {
   const kubectlCommand = kubectlEditHint({ key, value })
   if (kubectlCommand !== undefined) {
-    const message = `${displayText(key)} is an object of Kubernetes`
+    const message = `${displayText(key)} is a Kubernetes object`
     throw new CommandError(
-      `${message}, which the API server has to check: ${kubectlCommand}`,
+      `${message}, which the API server must validate: ${kubectlCommand}`,
       generalFailure,
     )
   }
@@ -134,7 +134,7 @@ async function editUntilValid(ctx: CommandContext, draft: Draft, syntax: ValueSy
     const value = await draft.read()
     const syntaxError = (await draft.isChanged()) ? syntax?.findError(value) : undefined
     if (syntax === undefined || syntaxError === undefined) return value
-    const message = `this is not valid ${syntax.name}, which the value was: ${syntaxError}`
+    const message = `the value is no longer valid ${syntax.name}: ${syntaxError}`
     if (ctx.isInteractive) {
       ctx.warn(`${message}\n`)
       if (await ctx.confirm('Edit it again?')) continue

@@ -34,7 +34,7 @@ export const electCommand = defineCommand({
     command
       .argument('<election-name>')
       .argument('[proposal]')
-      .option('-l, --listen', 'print each leader, without running for leader', false),
+      .option('-l, --listen', 'print each leader instead of campaigning', false),
   options: electOptions,
   async run(ctx, { name, proposal }) {
     const connection = await ctx.connect()
@@ -76,7 +76,7 @@ async function runCampaign(
 ): Promise<void> {
   const interrupts = catchInterrupts(ctx)
   const stopSignal = AbortSignal.any([interrupts.signal, session.lost])
-  const cancelNotice = scheduleWaitingNotice(ctx, 'somebody else leads; waiting')
+  const cancelNotice = scheduleWaitingNotice(ctx, 'waiting for the current leader to resign')
   try {
     await candidacy.campaign(proposal, stopSignal).finally(cancelNotice)
     await ctx.print({ kind: 'get', response: await connection.kv.range({ key: candidacy.key }) })

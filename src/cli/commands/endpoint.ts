@@ -129,13 +129,13 @@ export const endpointCommand = defineGroup(
       declareArgs: (command) =>
         command.option(
           '--local',
-          'only check whether the member answers; needs no user and no leader',
+          'check only that the member is alive; needs no credentials or leader',
           false,
         ),
       options({ local: isLocal }, _args, line) {
         if (isLocal && line.explicitFlags.has('cluster')) {
           throw new UsageError(
-            '--local asks only the given endpoints, so it cannot be used with --cluster',
+            '--local checks only the given endpoints, so it cannot be used with --cluster',
           )
         }
         return { ...endpointOptions(line), isLocal }
@@ -168,9 +168,9 @@ export const endpointCommand = defineGroup(
         throw new CommandError('', { exitCode: 1, cause: new AggregateError(failures) })
       },
     }),
-    hashkv: subcommand('Prints the hash over the keys and their history on each endpoint', {
+    hashkv: subcommand('Prints the hash of the key-value history of each endpoint', {
       declareArgs: (command) =>
-        command.option('--rev <int>', 'history up to this revision; 0: all', parseInt64, 0n),
+        command.option('--rev <int>', 'last revision to hash (0 means all)', parseInt64, 0n),
       options: ({ rev: revision }, _args, line) => ({ ...endpointOptions(line), revision }),
       async run(ctx, options) {
         const request = { revision: String(options.revision) }
@@ -183,5 +183,5 @@ export const endpointCommand = defineGroup(
       },
     }),
   },
-  (command) => command.option('--cluster', 'all endpoints of all members', false),
+  (command) => command.option('--cluster', 'use the endpoints of all cluster members', false),
 )

@@ -12,7 +12,7 @@ export const envCommand = defineCommand({
       .argument('<prefix>')
       .argument('[-- command…]')
       .option('--from <source>', fromFlagHelp, parseSourceFlag)
-      .option('--separator <string>', 'separator between names', '/'),
+      .option('--separator <string>', 'separator between key path segments', '/'),
   options(flags, args) {
     const [prefix, ...command] = args
     if (prefix === undefined || command.length === 0) {

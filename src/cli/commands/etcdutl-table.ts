@@ -13,13 +13,13 @@ export const etcdutlTable: readonly CommandEntry[] = [
   },
   {
     name: 'snapshot',
-    summary: 'Commands about snapshots of the database',
+    summary: 'Manages database snapshots',
     group: maintenance,
     load: async () => (await import('./snapshot.js')).snapshotFileCommand,
   },
   {
     name: 'hashkv',
-    summary: 'Prints the hash over the keys of a database file and their history',
+    summary: 'Prints the hash of the key-value history in a database file',
     group: maintenance,
     load: async () => (await import('./snapshot.js')).hashKvCommand,
   },

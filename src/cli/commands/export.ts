@@ -24,24 +24,24 @@ export const exportCommand = defineCommand({
       .option('--from <source>', fromFlagHelp, parseSourceFlag)
       .option(
         '--format <format>',
-        'jsonl: a line of JSON for each key (the default); yaml; env: NAME=value',
+        'export format: jsonl (default, one line per key), yaml, or env (NAME=value)',
         parseExportFormat,
       )
-      .option('--to-dir <dir>', 'write a file for each key into this folder', parseLocalPath)
-      .option('--manifest', 'write objects of Kubernetes for `kubectl apply`', false)
-      .option('--namespace <name>', 'with --manifest: a namespace and everything in it')
+      .option('--to-dir <dir>', 'write one file per key to this directory', parseLocalPath)
+      .option('--manifest', 'write Kubernetes objects for `kubectl apply`', false)
+      .option('--namespace <name>', 'with --manifest: export this namespace and its objects')
       .option(
         '--encryption-provider-config <file>',
-        "with --manifest: the API server's file with the encryption keys",
+        "with --manifest: the API server's encryption configuration file",
       )
-      .option('--separator <string>', 'separator between names', '/'),
+      .option('--separator <string>', 'separator between key path segments', '/'),
   options(flags, args) {
     const [prefix = '', ...rest] = args
     if (rest.length > 0) throw new UsageError('export takes one key or prefix')
     const { from, format, toDir: folder, separator, namespace } = flags
     const directory = { prefix: argToBytes(prefix), separator: parseSeparator(separator) }
     const { manifest: isManifest, encryptionProviderConfig: encryptionConfig } = flags
-    if (folder === '') throw new UsageError('--to-dir needs the name of a folder')
+    if (folder === '') throw new UsageError('--to-dir needs a directory name')
     if (isManifest) {
       if (format !== undefined) throw new UsageError('--manifest always writes YAML')
       return { level: directory, from, to: { manifest: { namespace, encryptionConfig, folder } } }

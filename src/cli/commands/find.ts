@@ -33,16 +33,20 @@ export const findCommand = defineCommand({
       .argument('[prefix]')
       .option(
         '--name <glob>',
-        'glob for the last name of the key, or for the whole key if the glob has a /',
+        'match the last path segment, or the whole key if the glob contains a /',
         parseGlob,
       )
-      .option('--regex <re>', 'regular expression for a part of the key', parseRegex)
-      .option('--value <text>', 'text in the value')
-      .option('--value-regex <re>', 'the same as a regular expression', parseRegex)
-      .option('--text <text>', 'text in the key or the value')
-      .option('--newer-than <rev>', 'changed after this revision', parseSafeInt)
-      .option('--larger <size>', 'value larger than this size: 500, 10k, 1M', parseSizeBytes)
-      .option('--lease <id>', 'the key has this lease (hexadecimal; 0: none)')
+      .option('--regex <re>', 'match the key against a regular expression', parseRegex)
+      .option('--value <text>', 'match values that contain this text')
+      .option('--value-regex <re>', 'match the value against a regular expression', parseRegex)
+      .option('--text <text>', 'match keys or values that contain this text')
+      .option('--newer-than <rev>', 'match keys modified after this revision', parseSafeInt)
+      .option(
+        '--larger <size>',
+        'match values larger than this (e.g. 500, 10k, 1M)',
+        parseSizeBytes,
+      )
+      .option('--lease <id>', 'match keys with this lease (hexadecimal; 0 means none)')
       .option('-l, --long', 'also print the size of the value and the last revision')
       .option(
         '--sort-by <order>',
@@ -53,7 +57,7 @@ export const findCommand = defineCommand({
       .option('--decode', 'print decoded values, and search them with --value', false)
       .option(...encryptionConfigFlag)
       .option('--from <source>', fromFlagHelp, parseSourceFlag)
-      .option('--separator <string>', 'separator between names', '/'),
+      .option('--separator <string>', 'separator between key path segments', '/'),
   options(flags, args) {
     const [prefix = '', ...rest] = args
     if (rest.length > 0) throw new UsageError('find takes one prefix')
@@ -122,7 +126,7 @@ export const findCommand = defineCommand({
       if (isEmpty) await reportNoKeys(ctx, source, directory)
       if (unreadableCount > 0) {
         const values = unreadableCount === 1 ? '1 value is' : `${unreadableCount} values are`
-        ctx.warn(`${values} encrypted or damaged, so they may match or not\n`)
+        ctx.warn(`${values} encrypted or corrupt and could not be searched\n`)
       }
     })
   },
@@ -153,7 +157,7 @@ const units: Readonly<Record<string, number>> = { '': 1, k: 1e3, m: 1e6, g: 1e9 
  */
 export function parseSizeBytes(text: string): number {
   const [, digits, unit = '', binary] = /^(\d+(?:\.\d+)?)\s*([kmg]?)(i?)b?$/i.exec(text) ?? []
-  if (digits === undefined) throw new ValueError('a size is a number, such as 500, 10k or 1M')
+  if (digits === undefined) throw new ValueError('must be a size, such as 500, 10k or 1M')
   const factor = units[unit.toLowerCase()] ?? 1
   return Number(digits) * (binary ? 1024 ** Math.round(Math.log10(factor) / 3) : factor)
 }

@@ -35,14 +35,14 @@ const declareArgs = (command: ArgsDeclaration) =>
   command
     .argument('<key>')
     .argument('[range_end]')
-    .option('--consistency <string>', 'l: linearizable, s: serializable', 'l')
-    .option('--order <string>', 'ASCEND or DESCEND', '')
-    .option('--sort-by <string>', 'CREATE, KEY, MODIFY, VALUE or VERSION', '')
-    .option('--limit <int>', 'most keys to print; 0: all of them', parseInt64, 0n)
-    .option('--prefix', 'all keys that begin with the key', false)
-    .option('--from-key', 'all keys from the key on', false)
-    .option('--rev <int>', 'the keys as they were at this revision', parseInt64, 0n)
-    .option('--keys-only', 'print no values', false)
+    .option('--consistency <string>', 'read consistency: l (linearizable) or s (serializable)', 'l')
+    .option('--order <string>', 'sort order: ASCEND or DESCEND', '')
+    .option('--sort-by <string>', 'sort field: CREATE, KEY, MODIFY, VALUE or VERSION', '')
+    .option('--limit <int>', 'maximum number of keys (0 means no limit)', parseInt64, 0n)
+    .option('--prefix', 'select all keys with the given prefix', false)
+    .option('--from-key', 'select all keys greater than or equal to the given key', false)
+    .option('--rev <int>', 'read the keys at this revision', parseInt64, 0n)
+    .option('--keys-only', 'print only the keys', false)
     .option('--count-only', 'print only the number of keys', false)
     .option('--print-value-only', 'print only values (simple format)', false)
     .option('--min-create-rev <int>', 'only keys created at this revision or later', parseInt64, 0n)
@@ -54,24 +54,20 @@ const declareArgs = (command: ArgsDeclaration) =>
     )
     .option(
       '--min-mod-rev <int>',
-      'only keys changed last at this revision or later',
+      'only keys last modified at this revision or later',
       parseInt64,
       0n,
     )
     .option(
       '--max-mod-rev <int>',
-      'only keys changed last at this revision or earlier',
+      'only keys last modified at this revision or earlier',
       parseInt64,
       0n,
     )
-    .option('--stream', 'ask the server for the answer in pieces', false)
+    .option('--stream', 'stream the response from the server in chunks', false)
     .option('--decode', decodeHelp, false)
     .option(...encryptionConfigFlag)
-    .option(
-      '--snapshot <file>',
-      'look into this snapshot file or backup instead of asking a server',
-      '',
-    )
+    .option('--snapshot <file>', 'read from this snapshot file or backup instead of a server', '')
 
 export const getCommand = defineCommand({
   declareArgs,

@@ -34,12 +34,12 @@ export const historyCommand = defineCommand({
   declareArgs: (command) =>
     command
       .argument('<key|prefix/>')
-      .option('--diff', 'print what each change did to the value', false)
+      .option('--diff', 'print a diff of the value for each change', false)
       .option('--decode', decodeHelp, false)
       .option(...encryptionConfigFlag)
       .option('--from <source>', fromFlagHelp, parseSourceFlag)
-      .option('--who', 'print who made each change; with --from DIR the user, from the log')
-      .option('--separator <string>', 'separator between names', '/'),
+      .option('--who', 'print who made each change (user names need --from DIR)')
+      .option('--separator <string>', 'separator between key path segments', '/'),
   /** `/app` selects that key, and `/app/` selects all keys under it. */
   options(flags, args) {
     const [keyArg, ...rest] = args
@@ -115,7 +115,7 @@ export const historyCommand = defineCommand({
       if (isPrefix) await reportNoKeys(ctx, source, { prefix: name, separator })
       else if (ctx.stderr.isTTY) {
         const key = displayText(name)
-        const prefixHint = `${key}${separator} stands for the keys below it`
+        const prefixHint = `${key}${separator} selects the keys under it`
         ctx.warn(`no changes of the key ${key} in ${source.name}; ${prefixHint}\n`)
       }
     })
@@ -206,7 +206,7 @@ class PreviousValues {
     else this.#encodedKvs.set(name, kv.bytes.toString('latin1', kv.from, kv.to))
     this.#sizeBytes += (kv?.valueSize ?? 0) - (previous?.value.length ?? 0)
     if (this.#sizeBytes <= previousValuesBytesMax) return previous
-    throw new CommandError('too many values for --diff: name a key, or a longer prefix', {
+    throw new CommandError('too many values for --diff: specify a key or a longer prefix', {
       exitCode: 1,
     })
   }

@@ -50,14 +50,15 @@ export const importCommand = defineCommand({
     declarePlanFlags(
       command
         .argument('<file>')
-        .option('--to-prefix <prefix>', 'write the keys below this prefix instead of their own')
+        .option('--to-prefix <prefix>', 'write the keys under this prefix instead of the original')
         .option('--if-absent', 'skip keys that already exist', false)
-        .option('--prune', 'delete keys below the prefix that the file does not have', false)
-        .option('--separator <string>', 'what to put between nested names', '/'),
+        .option('--prune', 'delete keys under the prefix that are not in the file', false)
+        .option('--separator <string>', 'separator that joins nested field names', '/'),
     ),
   options(flags, args): ImportOptions {
     const [file, ...rest] = args
-    if (file === undefined || rest.length > 0) throw new UsageError('import needs one file, or -')
+    if (file === undefined || rest.length > 0)
+      throw new UsageError('import needs one file name, or - for standard input')
     const { ifAbsent: onlyNew, ...otherFlags } = flags
     return { ...otherFlags, file, onlyNew }
   },
@@ -128,11 +129,11 @@ async function openInput(ctx: CommandContext, options: ImportOptions): Promise<E
   // The remaining formats are read into memory in full.
   const text = decodeTextFile(pipedBytes ?? (await ctx.files.readFile(file)), name)
   if (pipedBytes !== undefined && text.trim() === '') {
-    throw new UsageError(`${name}: it is empty; did the command in front of it fail?`, 1)
+    throw new UsageError(`${name}: the input is empty; did the previous command fail?`, 1)
   }
   if (prune) {
     // Any other file might be truncated, or might be the error output of a failed command.
-    const problem = '--prune needs a file of `tsctl export`, which says that it is complete'
+    const problem = '--prune needs a file from `tsctl export`; other files may be incomplete'
     throw new UsageError(`${name}: ${problem}`, 1)
   }
   const { parseEntries } = await import('./import/entries.js')
@@ -176,7 +177,7 @@ function encodeSortedBatches(entries: ImportEntry[], name: string): Buffer[] {
   entries.sort((a, b) => a.key.compare(b.key) || a.line - b.line)
   const duplicate = entries.find(({ key }, index) => entries[index - 1]?.key.equals(key))
   if (duplicate !== undefined) {
-    throw new UsageError(`${name}, line ${duplicate.line}: ${duplicate.key} is there twice`, 1)
+    throw new UsageError(`${name}, line ${duplicate.line}: ${duplicate.key} appears twice`, 1)
   }
   const messages: Buffer[] = []
   for (let index = 0; index < entries.length; index += batchMax) {

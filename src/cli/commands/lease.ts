@@ -165,8 +165,8 @@ async function runKeepAlive(ctx: CommandContext, { leaseId, once }: KeepAliveOpt
 
 export const leaseCommand = defineGroup({
   grant: { summary: 'Creates a lease', command: grant },
-  'keep-alive': { summary: 'Keeps renewing a lease', command: keepAlive },
+  'keep-alive': { summary: 'Keeps a lease alive by renewing it', command: keepAlive },
   list: { summary: 'Prints the IDs of all leases', command: list },
   revoke: { summary: 'Revokes a lease and deletes its keys', command: revoke },
-  timetolive: { summary: 'Prints how long a lease has to live', command: timeToLive },
+  timetolive: { summary: 'Prints the remaining time to live of a lease', command: timeToLive },
 })

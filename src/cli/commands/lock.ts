@@ -44,7 +44,12 @@ export const lockCommand = defineCommand({
     command
       .argument('<lockname>')
       .argument('[exec-command arg1 arg2 ...]')
-      .option('--ttl <int>', 'seconds that the lock outlives its holder', parseSafeInt, 10),
+      .option(
+        '--ttl <int>',
+        'session TTL in seconds; frees the lock if its holder dies',
+        parseSafeInt,
+        10,
+      ),
   options: lockOptions,
   async run(ctx, options) {
     const { name, command, ttlSeconds } = options

@@ -22,10 +22,10 @@ export const lsCommand = defineCommand({
   declareArgs: (command) =>
     command
       .argument('[prefix]')
-      .option('-l, --long', 'also print the number of keys of each name', false)
-      .option('--depth <int>', 'print this many levels of names, as a tree', parseSafeInt, 1)
+      .option('-l, --long', 'also print the number of keys in each entry', false)
+      .option('--depth <int>', 'number of levels to print, as a tree', parseSafeInt, 1)
       .option('--from <source>', fromFlagHelp, parseSourceFlag)
-      .option('--separator <string>', 'separator between names', '/'),
+      .option('--separator <string>', 'separator between path segments', '/'),
   options(flags, args) {
     const [prefix = '', ...rest] = args
     if (rest.length > 0) throw new UsageError('ls takes one prefix')

@@ -44,18 +44,22 @@ const declareFlags = (command: ArgsDeclaration) =>
     .option('--rev <int>', 'copy only changes from this revision on', parseInt64, 0n)
     .option(
       '--max-txn-ops <uint>',
-      'operations in a transaction of the destination',
+      'maximum operations per destination transaction',
       parseUint64,
       128n,
     )
-    .option('--dest-prefix <string>', 'prefix of the copied keys, instead of --prefix', '')
+    .option('--dest-prefix <string>', 'prefix that replaces --prefix in the destination', '')
     .option('--no-dest-prefix', 'copy the keys without their prefix', false)
-    .option('--dest-cert <string>', 'file with the client certificate for the destination, PEM', '')
-    .option('--dest-key <string>', 'file with the key of that certificate, PEM', '')
-    .option('--dest-cacert <string>', "file with the authorities of the destination's server", '')
-    .option('--dest-insecure-transport', 'no TLS to a destination without a scheme', true)
-    .option('--dest-user <string>', 'name or name:password for the destination', '')
-    .option('--dest-password <string>', 'password; --dest-user is then only the name', '')
+    .option('--dest-cert <string>', 'client certificate file for the destination (PEM)', '')
+    .option('--dest-key <string>', 'client private key file for the destination (PEM)', '')
+    .option('--dest-cacert <string>', 'CA certificate file for verifying the destination', '')
+    .option('--dest-insecure-transport', 'disable TLS if the destination has no URL scheme', true)
+    .option('--dest-user <string>', 'username[:password] for the destination', '')
+    .option(
+      '--dest-password <string>',
+      'destination password; --dest-user is then only a username',
+      '',
+    )
 
 export const makeMirrorCommand = defineCommand({
   declareArgs: declareFlags,

@@ -61,10 +61,10 @@ const memberRemoveOptions = (
 ) => ({ ...memberOptions(undefined, args, line), skipConfirmation })
 
 const withYesFlag = <Flags>(command: ArgsDeclaration<Flags>) =>
-  command.option('--yes', 'on a terminal, do not ask before the majority is lost', false)
+  command.option('--yes', 'do not prompt if the change would lose the quorum', false)
 
 const withPeerUrlsFlag = <Flags>(command: ArgsDeclaration<Flags>) =>
-  command.option('--peer-urls <string>', 'peer URLs of the member, separated by commas', '')
+  command.option('--peer-urls <string>', 'comma-separated peer URLs of the member', '')
 
 export const memberCommand = defineGroup({
   add: subcommand('Adds a member to the cluster', {
@@ -72,7 +72,7 @@ export const memberCommand = defineGroup({
       withYesFlag(
         withPeerUrlsFlag(command.argument('<memberName>')).option(
           '--learner',
-          'as a learner, which has no vote until it is promoted',
+          'add as a learner, which does not vote until it is promoted',
           false,
         ),
       ),
@@ -130,13 +130,13 @@ export const memberCommand = defineGroup({
     },
   }),
   replace: {
-    summary: 'Replaces a broken member with a new one',
+    summary: 'Replaces a failed member with a new one',
     isTsctlOnly: true,
     command: defineCommand({
       declareArgs: (command) =>
         withYesFlag(command.argument('<memberID>')).option(
           '--peer-urls <string>',
-          'peer URLs of the new member, separated by commas; those of the old one',
+          'comma-separated peer URLs of the new member; default: the old URLs',
           '',
         ),
       options(flags, args, line) {

@@ -17,8 +17,8 @@ import {
 export const migrateCommand = defineCommand({
   declareArgs: (command) =>
     declareDataDirFlag(command)
-      .option('--target-version <string>', 'version of etcd to prepare for: 3.5, 3.6 or 3.7', '')
-      .option('--force', 'set the version even if that etcd may not read the data', false),
+      .option('--target-version <string>', 'target etcd version: 3.5, 3.6 or 3.7', '')
+      .option('--force', 'set the version even if the data may be incompatible', false),
   options(flags: OfflineFlags & { targetVersion: string; force: boolean }) {
     const { dataDir, targetVersion, force } = flags
     checkRequiredFlags({ 'data-dir': dataDir, 'target-version': targetVersion })

@@ -37,12 +37,16 @@ const declareFlags = (command: ArgsDeclaration) =>
     .argument('<key>')
     .argument('[value]')
     .option('--lease <string>', 'lease ID in hexadecimal to attach to the key', '0')
-    .option('--prev-kv', 'print the previous pair', false)
+    .option('--prev-kv', 'print the previous key and value', false)
     .option('--ignore-value', 'keep the current value', false)
     .option('--ignore-lease', 'keep the current lease', false)
-    .option('--if-absent', 'only if there is no such key; else exit code 7', false)
-    .option('--if-rev <revision>', 'only if the key was changed last at this revision', parseInt64)
-    .option('--if-value <string>', 'only if the key has this value')
+    .option('--if-absent', 'write only if the key does not exist; otherwise exit code 7', false)
+    .option(
+      '--if-rev <revision>',
+      'write only if the key was last modified at this revision',
+      parseInt64,
+    )
+    .option('--if-value <string>', 'write only if the key has this value')
     .option('--ttl <duration>', 'delete the key after this time: 30s, 5m', parseTtlSeconds)
     .option('--while', 'keep the key while a command runs: put <key> <value> --while -- command')
 
@@ -81,7 +85,7 @@ export const putCommand = defineCommand({
 function parseTtlSeconds(text: string): number {
   const seconds = Math.ceil(parseShortDurationMs(text) / 1000)
   if (seconds > 0) return seconds
-  throw new ValueError('a key cannot live for less than a second')
+  throw new ValueError('the TTL must be at least one second')
 }
 
 export const missingValueMessage =

@@ -86,7 +86,7 @@ export const roleCommand = defineGroup({
       await ctx.print({ kind: 'roleDelete', role, response })
     },
   }),
-  get: subcommand('Prints what a role allows', {
+  get: subcommand('Prints the permissions of a role', {
     declareArgs: (command) => command.argument('<role name>'),
     options: roleOptions('get'),
     async run(ctx, { role }) {

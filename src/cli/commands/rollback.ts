@@ -41,9 +41,13 @@ export const rollbackCommand = defineCommand({
       command
         .argument('[prefix]')
         .option('--from <source>', fromFlagHelp, parseSourceFlag)
-        .option('--changes <revisions>', 'undo these revisions: 1835-1841', parseRevisionRanges)
-        .option('--prune', 'delete keys that did not exist then', false)
-        .option('--separator <string>', 'separator between names', '/'),
+        .option(
+          '--changes <revisions>',
+          'revert these revisions, e.g. 1835-1841',
+          parseRevisionRanges,
+        )
+        .option('--prune', 'delete keys that do not exist in the source', false)
+        .option('--separator <string>', 'separator between path segments', '/'),
     ),
   options(flags, args) {
     const { from, changes, prune, separator, ...planFlags } = flags
@@ -53,10 +57,10 @@ export const rollbackCommand = defineCommand({
     if (changes !== undefined && from === undefined && !prune)
       return { ...planFlags, level: directory, to: { changes } }
     if (from === undefined || changes !== undefined) {
-      throw new UsageError('rollback needs --from, which may go with --prune, or --changes')
+      throw new UsageError('specify either --from @20m [--prune] or --changes 1835')
     }
     if (args.length === 0) {
-      throw new UsageError('rollback --from needs a key or prefix; "" stands for all keys')
+      throw new UsageError('rollback --from needs a key or prefix; use "" for all keys')
     }
     return { ...planFlags, level: directory, to: { from, prune } }
   },

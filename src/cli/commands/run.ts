@@ -80,7 +80,8 @@ export function runOptions(
   }
   const { port, members = 1 } = flags
   if (members < 1) throw new UsageError('run needs at least one member')
-  if (members > 1 && port !== 0) throw new UsageError('--port is for a single member')
+  if (members > 1 && port !== 0)
+    throw new UsageError('--port cannot be used with more than one member')
   const { overrides, log } = parseServerSettings(createFlagLookup(flags, env), {
     logLevel: 'warn',
     except: excludedFlags,
@@ -129,8 +130,13 @@ export const runCommand = defineCommand({
       command
         .argument('<command>')
         .argument('[args...]')
-        .option('--port <int>', 'port of the server; 0: a free one', parseSafeInt, 0)
-        .option('--members <int>', 'members of a cluster on this machine', parseSafeInt, 1),
+        .option('--port <int>', 'port of the server; 0 picks a free port', parseSafeInt, 0)
+        .option(
+          '--members <int>',
+          'number of cluster members to start on this machine',
+          parseSafeInt,
+          1,
+        ),
       { except: excludedFlags },
     ),
   options: runOptions,

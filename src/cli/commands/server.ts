@@ -55,8 +55,8 @@ export const serverCommand = defineCommand({
   isServer: true,
   declareArgs: (command) =>
     declareServerFlags(command)
-      .option('--config-file <file>', 'YAML with all settings; other flags are then ignored')
-      .option('--version', 'print the version and end'),
+      .option('--config-file <file>', 'YAML configuration file; other flags are then ignored')
+      .option('--version', 'print the version and exit'),
   options: (flags: Readonly<Record<string, unknown>>, args, line) => () =>
     resolveServerAction(flags, args, line),
   /**
@@ -304,5 +304,5 @@ export function formatReadyMessage(
   )
   const needsDotPrefix = dataDir !== undefined && !/^[./~]|^\w:/.test(dataDir)
   const dataLocation = dataDir === undefined ? 'memory' : needsDotPrefix ? `./${dataDir}` : dataDir
-  return `Ready at ${urls.join(', ')}, data in ${dataLocation}, Ctrl-C ends\n`
+  return `Ready at ${urls.join(', ')}, data in ${dataLocation}. Press Ctrl-C to stop.\n`
 }

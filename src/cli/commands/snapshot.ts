@@ -55,7 +55,7 @@ export const hashKvCommand = defineCommand({
   declareArgs: (command) =>
     command
       .argument('<filename>')
-      .option('--rev <int>', 'history up to this revision; 0: all', parseInt64, 0n),
+      .option('--rev <int>', 'hash the history up to this revision; 0 for all', parseInt64, 0n),
   options({ rev }, args) {
     const [file] = args
     if (file === undefined || args.length > 1) {
@@ -71,7 +71,7 @@ export const hashKvCommand = defineCommand({
 
 const offlineCommands = {
   status: {
-    summary: 'Prints hash, revision, number of keys, size and version of a snapshot file',
+    summary: 'Prints the hash, revision, key count, size and version of a snapshot file',
     command: statusCommand,
   },
   restore: {
@@ -79,18 +79,18 @@ const offlineCommands = {
     command: restoreCommand,
   },
   hashkv: {
-    summary: 'Prints the hash over the keys of a snapshot file and their history',
+    summary: 'Prints the hash of the keys and their history in a snapshot file',
     command: hashKvCommand,
   },
   verify: {
-    summary: 'Checks digest, pages and every record of a snapshot file',
+    summary: 'Verifies the digest, pages and records of a snapshot file',
     command: verifyCommand,
   },
 }
 
 export const snapshotCommand = defineGroup({
   save: {
-    summary: 'Stores a snapshot of the database of an endpoint in a file',
+    summary: 'Saves a snapshot of the database of one endpoint to a file',
     command: saveCommand,
   },
   ...offlineCommands,

@@ -17,10 +17,10 @@ import { buildStatusRows, type StatusRow, statusColumns } from './status/rows.js
 export const statusCommand = defineCommand({
   declareArgs: (command) =>
     command
-      .option('--watch', 'repeat every 2 seconds, until Ctrl-C', false)
+      .option('--watch', 'refresh every 2 seconds until interrupted', false)
       .addOption<{ timeout: number }>(
         command
-          .createOption('--timeout <duration>', 'how long each member may take')
+          .createOption('--timeout <duration>', 'time to wait for each member to respond')
           .default(defaultTimeoutMs, '800ms')
           .argParser(parseShortDurationMs),
       ),
@@ -70,7 +70,7 @@ async function printStatus(ctx: CommandContext, reports: readonly MemberView[]):
     const terminal = await loadTerminal(ctx.width)
     const { text, omitted } = renderStatusTable(rows, { terminal, paint })
     await ctx.write(text)
-    if (omitted.length > 0) ctx.warn(`no room for ${omitted.join(', ')}: -w table has all\n`)
+    if (omitted.length > 0) ctx.warn(`columns hidden: ${omitted.join(', ')}; use -w table\n`)
   } else await ctx.printRows(statusColumns, [rows], () => undefined)
   if (!printsHealthSummary(ctx)) return
   // In Markdown, a line directly below a table would become a row of that table.

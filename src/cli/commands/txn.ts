@@ -34,15 +34,15 @@ export interface TxnOptions {
 
 const declareFlags = (command: ArgsDeclaration) =>
   command
-    .option('-i, --interactive', 'print what input comes next', false)
+    .option('-i, --interactive', 'prompt for each section of the transaction', false)
     .option(
       '--if <compare>',
-      'a comparison; can be repeated. No input is read then',
+      'comparison (repeatable); standard input is then not read',
       appendValue,
       [],
     )
-    .option('--then <request>', 'what to do if all comparisons are true', appendValue, [])
-    .option('--else <request>', 'what to do if one is false; default: exit code 7', appendValue, [])
+    .option('--then <request>', 'operation to run if all comparisons succeed', appendValue, [])
+    .option('--else <request>', 'operation to run otherwise; default: exit code 7', appendValue, [])
 
 export const txnCommand = defineCommand({
   declareArgs: declareFlags,
@@ -84,7 +84,7 @@ function txnOptions(flags: TxnFlags, args: readonly string[]): TxnOptions {
   if (compares.length + success.length + failure.length === 0) {
     return { interactive, fromFlags: undefined }
   }
-  if (success.length === 0) throw new UsageError('txn: --then says what to do')
+  if (success.length === 0) throw new UsageError('txn: --if and --else require --then')
   return { interactive: false, fromFlags: { compares, success, failure } }
 }
 

@@ -17,9 +17,9 @@ export const uiCommand = defineCommand({
         fromFlagHelp,
         (text): FromFlag => ({ spec: parseSourceFlag(text), text }),
       )
-      .option('--write', 'allow the page to change keys, always after a preview', false)
-      .option('--port <int>', 'port of the page on 127.0.0.1; 0: a free one', parsePort, 0)
-      .option('--no-open', 'print the address and open no browser'),
+      .option('--write', 'allow editing keys in the web UI, always with a preview', false)
+      .option('--port <int>', 'port to listen on at 127.0.0.1; 0 picks a free port', parsePort, 0)
+      .option('--no-open', 'print the URL without opening a browser'),
   options(flags, args) {
     const [path = '', ...rest] = args
     if (rest.length > 0) throw new UsageError('ui takes one key or prefix')
@@ -39,7 +39,7 @@ export const uiCommand = defineCommand({
       // Prefetch the result of the first request while the browser is starting.
       const { methods } = await sessions.get(undefined)
       methods.start({ includeRows: true }).catch(() => undefined)
-      if (ctx.isInteractive) ctx.warn('Ctrl-C ends it. The address works on this machine alone.\n')
+      if (ctx.isInteractive) ctx.warn('Press Ctrl-C to stop. The URL works only on this machine.\n')
       if (!options.noOpen && ctx.isInteractive) openBrowser(server.url, ctx.env)
       await new Promise<void>((resolve) => {
         if (ctx.signal.aborted) resolve()
@@ -55,5 +55,5 @@ export const uiCommand = defineCommand({
 function parsePort(text: string): number {
   const value = parseSafeInt(text)
   if (value <= 65535) return value
-  throw new ValueError('the largest port is 65535')
+  throw new ValueError('the port must be at most 65535')
 }

@@ -86,14 +86,14 @@ function userRoleOptions(usageMessage: string) {
 const withName = <Flags>(command: ArgsDeclaration<Flags>) => command.argument('<user name>')
 
 const withInteractive = <Flags>(command: ArgsDeclaration<Flags>) =>
-  command.option('--interactive', 'ask for the password; otherwise read one word of input', true)
+  command.option('--interactive', 'prompt for the password; if false, read it from stdin', true)
 
 export const userCommand = defineGroup({
   add: subcommand('Creates a user', {
     declareArgs: (command) =>
       withInteractive(command.argument('<user name or user:password>'))
         .option('--new-user-password <string>', 'the password of the new user', '')
-        .option('--no-password', 'a user without a password, known by its certificate', false),
+        .option('--no-password', 'create a user without a password (certificate login)', false),
     options: userAddOptions,
     async run(ctx, options) {
       await requireSingleCluster(ctx)
@@ -118,7 +118,7 @@ export const userCommand = defineGroup({
   }),
   get: subcommand('Prints the roles of a user', {
     declareArgs: (command) =>
-      withName(command).option('--detail', 'print what each role allows', false),
+      withName(command).option('--detail', 'print the permissions of each role', false),
     options({ detail }, args) {
       return { ...userOptions('get')(undefined, args), detail }
     },
@@ -158,22 +158,18 @@ export const userCommand = defineGroup({
   passwd: subcommand('Changes the password of a user', {
     declareArgs: (command) =>
       withInteractive(withName(command))
-        .option(
-          '--data-dir <string>',
-          'change it in the directory of a stopped member',
-          parseLocalPath,
-        )
+        .option('--data-dir <string>', 'change it offline in this data directory', parseLocalPath)
         .option(
           '--wal-dir <string>',
-          'directory of its log; default: member/wal in --data-dir',
+          'WAL directory; default: member/wal in --data-dir',
           parseLocalPath,
         ),
     options(flags, args) {
       const { dataDir, walDir } = flags
       if (dataDir === '') throw new UsageError('--data-dir needs the directory of a stopped member')
-      if (walDir === '') throw new UsageError('--wal-dir needs the directory of its log')
+      if (walDir === '') throw new UsageError('--wal-dir needs the WAL directory of the member')
       if (dataDir === undefined && walDir !== undefined) {
-        throw new UsageError('--wal-dir is for a stopped member, which --data-dir names')
+        throw new UsageError('--wal-dir requires --data-dir')
       }
       const user = userOptions('passwd')(undefined, args)
       return { ...user, password: passwordSourceOf(flags), dataDir, walDir }

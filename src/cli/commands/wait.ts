@@ -26,11 +26,11 @@ export const waitCommand = defineCommand({
   declareArgs: (command) =>
     command
       .argument('<key>')
-      .option('--deleted', 'wait until the key is gone', false)
+      .option('--deleted', 'wait until the key is deleted', false)
       .option('--value <string>', 'wait until the key has this value')
       .addOption<{ timeout: number }>(
         command
-          .createOption('--timeout <duration>', 'how long to wait; 0: for ever')
+          .createOption('--timeout <duration>', 'maximum time to wait; 0 for no limit')
           .default(30_000, '30s')
           .argParser(parseShortDurationMs),
       ),
@@ -39,7 +39,7 @@ export const waitCommand = defineCommand({
     const { deleted, value, timeout: timeoutMs } = flags
     if (key === undefined || rest.length > 0) throw new UsageError('wait needs one key')
     if (deleted && value !== undefined) {
-      throw new UsageError('a key that is gone has no value: choose --deleted or --value')
+      throw new UsageError('--deleted and --value cannot be used together')
     }
     const until = deleted ? 'deleted' : value === undefined ? 'there' : { value }
     return { key, until, timeoutMs }
@@ -72,7 +72,7 @@ export const waitCommand = defineCommand({
     if (ctx.signal.aborted) return
     if (!progress.hasResponse) {
       const cause = connection.lastConnectError ?? new ContextError('deadlineExceeded')
-      const problem = `no server said whether ${goQuote(key)} exists within ${timeoutMs / 1000}s`
+      const problem = `no server reported whether ${goQuote(key)} exists within ${timeoutMs / 1000}s`
       throw new CommandError(problem, { exitCode: 2, cause })
     }
     const keyState =

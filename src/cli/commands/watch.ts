@@ -62,7 +62,5 @@ export const watchCommand = defineCommand({
  */
 function checkFormatSupportsTime(format: string): void {
   if (!['fields', 'json', 'protobuf'].includes(format)) return
-  throw new UsageError(
-    `--time does not work with -w ${format}; -w jsonl has the time of each event`,
-  )
+  throw new UsageError(`--time does not work with -w ${format}; use -w jsonl to get event times`)
 }

@@ -20,7 +20,7 @@ export interface DecodeOptions {
 /** The arguments of `option()` that declare --encryption-provider-config. */
 export const encryptionConfigFlag = [
   '--encryption-provider-config <file>',
-  "with --decode: the API server's file with the encryption keys",
+  "with --decode: the API server's encryption configuration file",
 ] as const
 
 /** Validates the decode flags and converts them to options. */

@@ -34,12 +34,12 @@ export interface PlanFlags {
 /** Declares the flags of `PlanFlags`. */
 export const declarePlanFlags = <Flags>(command: ArgsDeclaration<Flags>) =>
   command
-    .option('--dry-run', 'only print what would change', false)
-    .option('--diff', 'with --dry-run: also print how the values would change', false)
-    .option('--yes', 'delete without asking', false)
+    .option('--dry-run', 'print the changes without applying them', false)
+    .option('--diff', 'with --dry-run: also print a diff of each value', false)
+    .option('--yes', 'delete keys without confirmation', false)
     .option(
       '--leases <rule>',
-      'keys with a lease: skip them, renew (give a new lease) or drop (write without one)',
+      'how to handle leased keys: skip, renew (grant a new lease) or drop (write without one)',
       parseLeaseRule,
       'skip',
     )
@@ -172,9 +172,9 @@ async function summarizePlan(ctx: CommandContext, plan: Plan): Promise<PlanSumma
       summary.written++
       if (before !== undefined) summary.replaced++
       if (key.length + value.length <= limit) continue
-      const size = `${key.length + value.length} bytes, but a request may have only ${limit}`
+      const size = `${key.length + value.length} bytes, but the request limit is ${limit}`
       throw new CommandError(
-        `nothing written: ${displayText(key)} has ${size} (--max-request-bytes, also of the server)`,
+        `nothing written: ${displayText(key)} has ${size} (--max-request-bytes on client and server)`,
         { exitCode: 1 },
       )
     }
@@ -182,7 +182,7 @@ async function summarizePlan(ctx: CommandContext, plan: Plan): Promise<PlanSumma
   const ttls = plan.ttlOf && (await fetchTtls(new Map(), leases.keys(), plan.ttlOf))
   for (const [lease, key] of leases) {
     if (ttls === undefined || ttls.get(lease) !== undefined) continue
-    const message = `nothing written: how long the lease of ${displayText(key)} lives is not known`
+    const message = `nothing written: the TTL of the lease on ${displayText(key)} is unknown`
     throw new CommandError(`${message}; choose --leases skip or drop`, { exitCode: 1 })
   }
   return summary
@@ -250,13 +250,13 @@ const omissionMessages: Readonly<Record<SkipReason, PluralForms>> = {
 }
 
 const deniedMessage: PluralForms = [
-  'is not permitted to this user',
-  'are not permitted to this user',
+  'cannot be written by this user',
+  'cannot be written by this user',
 ]
 
 const conflictMessage: PluralForms = [
-  'was changed meanwhile and is kept',
-  'were changed meanwhile and are kept',
+  'was modified concurrently and skipped',
+  'were modified concurrently and skipped',
 ]
 
 function reportOmitted(ctx: CommandContext, { omitted }: PlanSummary): void {
@@ -274,7 +274,7 @@ async function confirmDeletions(
   if (isSure) return
   const action = `delete ${deleted} ${deleted === 1 ? 'key' : 'keys'} and write ${written}`
   if (!ctx.isInteractive) {
-    const message = `nothing written: this would ${action}; --yes allows it, --dry-run shows it`
+    const message = `nothing written: this would ${action}; use --yes to confirm or --dry-run to preview`
     throw new CommandError(message, { exitCode: 7 })
   }
   const more = deleted > deletions.length ? `  and ${deleted - deletions.length} more\n` : ''

@@ -180,12 +180,12 @@ async function withGrantCommand(symptom: Observation, ctx: CommandContext): Prom
   if (role !== undefined) {
     return {
       ...symptom,
-      facts: { ...facts, whom: `to all with the role ${role}`, grant: grantCommand(role) },
+      facts: { ...facts, whom: `to all users with the role ${role}`, grant: grantCommand(role) },
     }
   }
   const name = quoteForLocalShell(user)
   const createRoleCommand = `{root} role add ${name} && {root} user grant-role ${name} ${name}`
-  const whom = `by a role of its own, ${user}`
+  const whom = `through a new role, ${user}`
   return {
     ...symptom,
     facts: { ...facts, whom, grant: `${createRoleCommand} && ${grantCommand(user)}` },

@@ -26,7 +26,7 @@ export function decodeTextFile(content: Buffer, file: string): string {
     return new TextDecoder(encoding?.encoding ?? 'utf-8', { fatal: true }).decode(content)
   } catch {
     const line = firstInvalidLine(content)
-    const reason = `it seems to be in an older code page (see line ${line})`
+    const reason = `it seems to use a legacy code page (see line ${line})`
     throw new UsageError(`${file} is not UTF-8 text: ${reason}; save it as UTF-8`, 1)
   }
 }

@@ -38,7 +38,7 @@ export function parseBool(text: string): boolean {
 /** Rejects s3:// URLs, for commands that modify files in place, which S3 does not allow. */
 export function parseLocalPath(text: string): string {
   if (!/^s3:/i.test(text)) return text
-  throw new ValueError('it has to be on this machine, and cannot be in a bucket')
+  throw new ValueError('must be a local path, not an S3 URL')
 }
 
 /**

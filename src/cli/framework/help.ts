@@ -17,8 +17,8 @@ import {
 
 const programDescription = (program: ProgramName): string =>
   program === 'etcdutl'
-    ? 'etcdutl works on the files of etcd, without a server.'
-    : `${program} talks to etcd, and brings a server of its own.`
+    ? 'etcdutl operates on etcd data files, without a server.'
+    : `${program} is a command-line client for etcd with a built-in server.`
 
 /** Returns the full help of a command. */
 export async function helpText(
@@ -164,7 +164,7 @@ const noPagerRow: FlagRow = {
   ...helpRow(''),
   short: undefined,
   name: 'no-pager',
-  description: 'on a terminal, print without a pager',
+  description: 'do not pipe output into a pager',
 }
 
 /** Formats a default value. Returns undefined for empty, zero and false, which are not shown. */

@@ -89,7 +89,8 @@ async function runPasswordCommand(
 ): Promise<string> {
   const failure = (reason: string): CommandError =>
     new CommandError(`the passwordCommand of the context ${context} ${reason}`, { exitCode: 1 })
-  if (env[passwordCommandVariable] !== undefined) throw failure('needs its own password')
+  if (env[passwordCommandVariable] !== undefined)
+    throw failure('needs the password that it should print')
   const child = spawn(command, {
     shell: true,
     env: { ...env, [passwordCommandVariable]: context },
@@ -103,7 +104,7 @@ async function runPasswordCommand(
   child.stdout.on('data', (chunk: Buffer) => chunks.push(chunk))
   const code = await exited
   if (code !== 0)
-    throw failure(`ended with ${typeof code === 'number' ? `exit code ${code}` : code}`)
+    throw failure(`failed with ${typeof code === 'number' ? `exit code ${code}` : code}`)
   const [password = ''] = Buffer.concat(chunks).toString().split(/\r?\n/, 1)
   if (password === '') throw failure('printed nothing')
   return password

@@ -55,7 +55,7 @@ function redirectToPager(command: string, io: Io, output: OutputState): void {
     },
   })
   const closePipe = (): void => {
-    pipe.destroy(Object.assign(new Error('the pager was left'), { code: 'EPIPE' }))
+    pipe.destroy(Object.assign(new Error('the pager has exited'), { code: 'EPIPE' }))
   }
 
   const writer = createOutputWriter(pipe)

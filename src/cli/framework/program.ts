@@ -37,7 +37,7 @@ export const declareProgramFlags =
   (name: ProgramName): ArgsDeclarer =>
   (command) => {
     if (name !== 'etcdutl') return command
-    const description = 'how long to wait for a data directory in use; 0: no limit'
+    const description = 'time to wait for a locked data directory (0 means no limit)'
     const option = command.createOption('--timeout <duration>', description)
     command.addOption(option.default(10_000, '10s').argParser(parseGoDurationMs))
     return command

@@ -14,8 +14,8 @@ export const declareRangeArgs = <Flags>(command: ArgsDeclaration<Flags>, end = '
   command
     .argument('<key>')
     .argument(end)
-    .option('--prefix', 'all keys that begin with the key', false)
-    .option('--from-key', 'all keys from the key on', false)
+    .option('--prefix', 'select all keys with the given prefix', false)
+    .option('--from-key', 'select all keys greater than or equal to the given key', false)
 
 export function checkRangeFlags({ prefix, fromKey }: RangeFlags): void {
   if (prefix && fromKey) {

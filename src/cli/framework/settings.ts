@@ -165,7 +165,7 @@ export function formatDebugSettings(
   const lines = globalFlags
     .map((flag) => `${envVariableName(flag.name)}=${formatMaskedValue(flag, options[flag.key])}`)
     .sort()
-  if (context !== undefined) lines.push(`the context ${context.name} counts`)
+  if (context !== undefined) lines.push(`using context ${context.name}`)
   const knownVariables = new Set([
     ...globalFlags.map((flag) => envVariableName(flag.name)),
     'ETCDCTL_API',
@@ -177,7 +177,7 @@ export function formatDebugSettings(
   }
   for (const flag of globalFlags) {
     if (parsed.explicitFlags.has(flag.name) && env[envVariableName(flag.name)] !== undefined) {
-      lines.push(`--${flag.name} was given: ${envVariableName(flag.name)} does not count`)
+      lines.push(`--${flag.name} is set, so ${envVariableName(flag.name)} is ignored`)
     }
   }
   return lines.map((line) => `${line}\n`).join('')

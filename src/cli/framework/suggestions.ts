@@ -114,7 +114,9 @@ function formatUnknownSubcommand(
     path[0] === 'backup' && closestNames.length === 0 ? backupSuggestions(lowercase) : closestNames
   const errorLine = `Error: unknown command ${goQuote(input)} for "${command}"\n`
   const hint =
-    suggestions.length > 0 ? formatSuggestions(suggestions) : `It has: ${names.join(', ')}\n`
+    suggestions.length > 0
+      ? formatSuggestions(suggestions)
+      : `Available commands: ${names.join(', ')}\n`
   return `${errorLine}${hint}Run '${command} --help' for usage.\n`
 }
 

@@ -88,7 +88,7 @@ export function createUndoRecorder(ctx: CommandContext): UndoRecorder {
       await save(otherCluster)
       if (failureReason !== undefined) {
         const consequence = 'the undo works only until the next compaction of the cluster'
-        ctx.warn(`the old values could not be saved here (${failureReason}): ${consequence}\n`)
+        ctx.warn(`the old values could not be saved locally (${failureReason}): ${consequence}\n`)
       }
       // After a failure, some changed keys may not have been recorded, so the prefix is unreliable.
       const prefixArg =

@@ -13,6 +13,8 @@ export function scheduleWaitingNotice(
   message: string,
 ): () => void {
   if (ctx.program !== 'tsctl' || ctx.stderr.isTTY !== true) return () => undefined
-  const timer = ctx.clock.after(noticeDelayMs, () => ctx.warn(`${message}; Ctrl-C ends it\n`))
+  const timer = ctx.clock.after(noticeDelayMs, () =>
+    ctx.warn(`${message}; press Ctrl-C to cancel\n`),
+  )
   return () => timer.cancel()
 }

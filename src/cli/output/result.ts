@@ -276,7 +276,7 @@ export class UnsupportedFormatError extends Error {
   }
 
   static tableTooLarge(rowCount: number): UnsupportedFormatError {
-    const advice = 'use --write-out=jsonl or csv, choose --columns, or ask for less'
+    const advice = 'use --write-out=jsonl or csv, select fewer --columns, or request fewer rows'
     return new UnsupportedFormatError(`too large for a table after ${rowCount} rows: ${advice}`)
   }
 

@@ -68,7 +68,7 @@ export async function newTable(settings: FormatSettings): Promise<Format> {
   }
 }
 
-const truncationHint = 'cut to fit the terminal; -w jsonl prints all\n'
+const truncationHint = 'output is truncated to fit the terminal; use -w jsonl to see all of it\n'
 
 /** The limit on the total size of a table, which is far more than a user can read. */
 const maxTableCharacters = 2 ** 27

@@ -184,7 +184,7 @@ async function queryMember(
     // An etcd proxy and kine list members without an ID.
     if (hasNoId(member) && result !== undefined) return result
     if (result?.status.header?.member_id === member.ID) return result
-    throw new Error('another member, or nobody')
+    throw new Error('the endpoint did not respond as this member')
   })
   try {
     const result = await Promise.any(candidates)

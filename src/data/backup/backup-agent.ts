@@ -95,7 +95,9 @@ function isFatal(error: unknown): boolean {
 
 const withPermissionHint = (error: unknown): unknown =>
   error instanceof EtcdError && error.code === 'permissionDenied'
-    ? new Error('a backup has everything: it needs a user with the role root', { cause: error })
+    ? new Error('a backup reads the whole cluster, so it needs a user with the root role', {
+        cause: error,
+      })
     : error
 
 const pollIntervalMs = 1000

@@ -175,7 +175,7 @@ export class ChainWriter {
   }
 
   get #openSegment(): AppendOnlyFile {
-    if (this.#file === undefined) throw new Error('begin() comes first')
+    if (this.#file === undefined) throw new Error('startSegment() must be called first')
     return this.#file
   }
 

@@ -218,7 +218,7 @@ export class Journal {
   }
 
   get #requiredPosition(): BackupPosition {
-    if (this.#position === undefined) throw new Error('goOn() comes first')
+    if (this.#position === undefined) throw new Error('resume() must be called first')
     return this.#position
   }
 

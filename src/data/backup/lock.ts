@@ -66,7 +66,7 @@ function checkIsBackupOrEmpty(location: string, names: readonly string[]): void 
     (name) => name.startsWith('follow.') || fileKindOf(name) !== undefined,
   )
   if (isBackup || names.length === 0) return
-  throw new FolderError(`${location} has other files, such as ${names[0]}: name an empty folder`)
+  throw new FolderError(`${location} has other files, such as ${names[0]}: use an empty folder`)
 }
 
 /**

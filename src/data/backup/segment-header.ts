@@ -185,11 +185,11 @@ export function decodeSegmentHeader(content: Buffer, file: string): SegmentHeade
   const fields = isObject(parsed) ? parsed : {}
   if (typeof fields.format === 'number' && fields.format > format) {
     throw new NewerFormatError(
-      `${file} has format ${fields.format}: it was written by a newer tsctl, which has to read it`,
+      `${file} has format ${fields.format}: it was written by a newer tsctl; upgrade tsctl to read it`,
     )
   }
   if (fields.format === format && isStoredHeader(fields)) return fromStored(fields)
-  const expected = 'the beginning of a file of changes'
+  const expected = 'a segment header'
   throw new CorruptionError('backup', { file, offset: 0, expected, found: 'something else' })
 }
 

@@ -186,11 +186,11 @@ async function resolveTime(
 ): Promise<{ history: string; revision: number }> {
   const time = parseTime(timeText, now)
   if (time > now)
-    throw new SourceError(`${timeText} has not come yet: it is ${formatLocalTime(now)}`)
+    throw new SourceError(`${timeText} is in the future: it is ${formatLocalTime(now)}`)
   const result = await revisionAtTime(store, chain, time)
   if (result.kind === 'found') return result
   throw new SourceError(
-    `${path} does not know what there was at ${formatLocalTime(time)}: ${explainMissingTime(result)}`,
+    `${path} has no data for ${formatLocalTime(time)}: ${explainMissingTime(result)}`,
   )
 }
 
@@ -198,7 +198,7 @@ function explainMissingTime(result: Exclude<TimeLookup, { kind: 'found' }>): str
   if (result.kind === 'tooEarly') return `it begins at ${formatLocalTime(result.first)}`
   if (result.kind === 'tooLate') return `it ends at ${formatLocalTime(result.last)}`
   const { before, after } = result
-  const span = `from ${formatLocalTime(before.time)} to ${formatLocalTime(after.time)} nobody listened`
+  const span = `from ${formatLocalTime(before.time)} to ${formatLocalTime(after.time)} the backup was not running`
   return `${span}; the nearest moments are @${before.revision} before and @${after.revision} after`
 }
 

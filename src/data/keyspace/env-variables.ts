@@ -38,7 +38,7 @@ export async function readEnvVariables(
           throw keyError(`and ${quoteGoString(otherKey)} would both be ${name}`)
         if (name === '') throw keyError('has no letter or digit to name a variable by')
         if (reservedNames.test(name))
-          throw keyError(`would be ${name}, which decides what code runs`)
+          throw keyError(`would be ${name}, which controls what code runs`)
         if (!isUtf8(value) || value.includes(0))
           throw keyError('is not text, as a variable must be')
         if (keyByName.size === variablesMax) {

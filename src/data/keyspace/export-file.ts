@@ -204,7 +204,7 @@ class ExportIndexer {
     const { line, fields } = row
     const key = rowKey(row, this.#name)
     if (this.#lastKey !== undefined && this.#lastKey.compare(key) >= 0) {
-      throw lineError(this.#name, line, 'the keys are not in order, or one is there twice')
+      throw lineError(this.#name, line, 'the keys are not in order, or a key occurs twice')
     }
     if (!isInDirectory(key, this.#directory))
       throw lineError(this.#name, line, 'the key is not below the prefix')
@@ -235,7 +235,7 @@ class ExportIndexer {
 }
 
 const missingValueMessage = (fields: Fields): string =>
-  'value' in fields ? 'the value is not text; does it lack quotes?' : 'there is no value'
+  'value' in fields ? 'the value is not a string; does it lack quotes?' : 'there is no value'
 
 export const lineError = (name: string, line: number, problem: string): SourceError =>
   new SourceError(`${name}, line ${line}: ${problem}`)

@@ -48,7 +48,7 @@ export async function openExportFolder(options: FolderOptions): Promise<ExportSo
   const metadata = await readMetadata(files, folder)
   const entries = await findKeyFiles(files, folder, metadata.directory)
   if (entries.length === 0 && metadata.count > 0)
-    throw new SourceError(`${folder} has no files of keys`)
+    throw new SourceError(`${folder} contains no key files`)
   if (!mayLackFiles && entries.length < metadata.count) {
     const problem = `${folder} has ${entries.length} of the ${metadata.count} keys of the export`
     const advice = `set "count" in ${path.join(folder, metadataFileName)} if you removed some on purpose`
@@ -144,7 +144,7 @@ async function findKeyFiles(
     const file = path.join(folder, ...segments)
     const key = fileNamesToKey(segments, keyLayout)
     if (key !== undefined && key.length > 0) return { key, file }
-    throw new SourceError(`${file}: a % in a name stands before two hexadecimal digits`)
+    throw new SourceError(`${file}: a % in a file name must be followed by two hexadecimal digits`)
   }
   const walk = async (parents: readonly string[]): Promise<void> => {
     const isReserved = (name: string): boolean =>
@@ -187,7 +187,7 @@ async function checkEntry(
 ): Promise<'folder' | 'file'> {
   const file = path.join(folder, ...segments)
   const stats = await files.stat(file)
-  if (stats === undefined) throw new SourceError(`${file} is a link that leads nowhere`)
+  if (stats === undefined) throw new SourceError(`${file} is a broken symbolic link`)
   const realPath = await files.realPath(file)
   const isLink = realPath !== path.join(realRoot, ...segments)
   if (isLink && (stats.isDirectory || !realPath.startsWith(realRoot + path.sep))) {

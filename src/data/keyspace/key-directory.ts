@@ -86,7 +86,7 @@ export function coveredDirectory(
     JSON.stringify(prefix.toString()),
   )
   throw new SourceError(
-    `${name} is an export of ${coveredText}, and does not say what is in ${requestedText}`,
+    `${name} is an export of ${coveredText}, and does not cover ${requestedText}`,
   )
 }
 

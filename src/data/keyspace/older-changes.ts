@@ -70,7 +70,7 @@ export async function readOlderChanges(
     await fetchClusterPosition({ connection, clock }, { revision, recorded: known }),
   )
   if (mismatch !== undefined) {
-    warn(`the backup in ${path} is of another history, for ${mismatch}: ${consequence}`)
+    warn(`the backup in ${path} belongs to another history, because ${mismatch}: ${consequence}`)
     return undefined
   }
   const runs = chain.runs.filter(({ segments: [first] }) => first?.header.history === history)

@@ -44,7 +44,7 @@ export async function openExport(
     // A pipe, as from `<(tsctl export app)`, can be read only once.
     const pipedSource = await openExportFromBuffer(file, await files.readFile(file))
     if (pipedSource !== undefined) return pipedSource
-    throw new SourceError(`the data from ${file} is no export`)
+    throw new SourceError(`the data from ${file} is not an export`)
   }
   const handle = await files.open(file, 'read')
   try {

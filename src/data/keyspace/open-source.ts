@@ -69,7 +69,7 @@ async function openPathSource(deps: StoreDeps & Pick<OpenSourceDeps, 'clock'>, s
   }
   if (time === undefined) return openFileSource(files, { path, revision })
   const problem = (await files.exists(path))
-    ? `${path} has no times, only a backup made by \`backup follow\` has`
+    ? `${path} cannot be read at a time; only a backup made by \`backup follow\` records times`
     : `${path}: no such file or directory`
   throw new SourceError(problem)
 }
@@ -103,5 +103,5 @@ function clusterTimeMessage(spec: SourceSpec): string {
   const cluster = otherClusterOf(spec)
   const name = cluster === undefined ? 'this cluster' : clusterName(cluster)
   const advice = 'name its backup, as in --from FOLDER@14:05, or tie it to a context'
-  return `${name} cannot say what there was at a time: ${advice}: context set NAME --backup FOLDER`
+  return `${name} can be read at a revision, but not at a time: ${advice}: context set NAME --backup FOLDER`
 }

@@ -80,7 +80,7 @@ function withLengthLimit(expression: RegExp): Pattern {
       const steps = isNested ? 2 ** length : length ** (repetitions + 1)
       if (steps <= stepsMax) return expression.test(text)
       const problem = `a search with (?…) or \\1 takes too long on a text of ${length} characters`
-      throw new SourceError(`${problem}: leave these out, or some of * and +`)
+      throw new SourceError(`${problem}: remove these, or use fewer * and +`)
     },
   }
 }

@@ -167,10 +167,10 @@ export const compactedRevisionMessage = (
   revision: number,
   oldest: number | undefined,
 ): string => {
-  const oldestNote = oldest === undefined ? '' : `; the oldest that is left is ${oldest}`
+  const oldestNote = oldest === undefined ? '' : `; the oldest available revision is ${oldest}`
   return `${name}: revision ${revision} was compacted${oldestNote}`
 }
 
 /** Returns the error message for a revision that does not exist yet. */
 export const futureRevisionMessage = (name: string, revision: number, newest: number): string =>
-  `${name}: revision ${revision} lies ahead; the newest is ${newest}`
+  `${name}: revision ${revision} does not exist yet; the newest is ${newest}`

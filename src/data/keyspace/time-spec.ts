@@ -69,11 +69,13 @@ function localTimestamp(text: string, numbers: readonly number[]): number {
     .sort((a, b) => a - b)
   const [time, secondTime] = times
   if (time === undefined) {
-    throw new SourceError(`the time ${text} does not exist: summer time begins in that hour`)
+    throw new SourceError(`the time ${text} does not exist: daylight saving time skips that hour`)
   }
   if (secondTime === undefined) return time
   const alternatives = times.map((candidate) => formatZonedTime(candidate)).join(' or ')
-  throw new SourceError(`there are two times ${text}, for summer time ends then: ${alternatives}`)
+  throw new SourceError(
+    `there are two times ${text}, because daylight saving time ends then: ${alternatives}`,
+  )
 }
 
 const zoneOffsetAt = (time: number): number => -new Date(time).getTimezoneOffset() * 60_000

@@ -95,7 +95,7 @@ class S3Bucket implements Bucket {
     const request = { method: 'GET', name, headers, permission: 'GetObject' } as const
     const { status, body } = await this.#send(request, [200, 206, 404, 412, 416])
     if (status === 412) {
-      const problem = `${this.name}/${name} was overwritten while it was read: try again`
+      const problem = `${this.name}/${name} was overwritten while it was being read; try again`
       throw new BucketError(problem, { code: 'ESTALE' })
     }
     if (status === 404) {

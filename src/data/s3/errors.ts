@@ -62,10 +62,10 @@ export function toBucketError(failure: S3Failure): BucketError {
   if (isOutOfSpace(failure)) return new BucketError(`${bucket} is full`, { code: 'ENOSPC' })
   const details = [status || '', code, message].filter(Boolean).join(' ')
   if (transientStatuses.has(status)) {
-    const text = `${host} does not serve ${bucket}: ${details}`
+    const text = `${host} is unavailable for ${bucket}: ${details}`
     return new BucketError(text, { code: 'EAGAIN', isTransient: true })
   }
-  const cause = new Error(`${host} answers ${details}`)
+  const cause = new Error(`${host} responded with ${details}`)
   const formatMessage = messagesByCode[code] ?? messagesByCode[status]
   const text = formatMessage === undefined ? `${bucket}: ${cause.message}` : formatMessage(failure)
   const isTransient = code === 'ExpiredToken' && failure.hasRenewableCredentials === true
@@ -75,25 +75,25 @@ export function toBucketError(failure: S3Failure): BucketError {
 const wrongRegionMessage = ({ bucket, host, region, requestedRegion }: S3Failure): string =>
   region === undefined || region === requestedRegion
     ? `${bucket} is not at ${host}: set AWS_REGION to its region`
-    : `${bucket} is in the region ${region}, not ${requestedRegion}: set AWS_REGION=${region}`
+    : `${bucket} is in region ${region}, not ${requestedRegion}: set AWS_REGION=${region}`
 
 const clockSkewMessage = ({ host }: S3Failure): string =>
-  `the clock of this machine differs from that of ${host} by more than the server allows: set it`
+  `the local clock differs too much from the clock of ${host}: correct the system time`
 
 /** The error messages by S3 error code, or by HTTP status for responses without a code. */
 const messagesByCode: Readonly<Record<string, (failure: S3Failure) => string>> = {
   NoSuchBucket: ({ bucket, host }) =>
-    `there is no bucket ${bucket} at ${host}: create it, or correct its name or --s3-endpoint`,
+    `bucket ${bucket} not found at ${host}: create it, or check its name and --s3-endpoint`,
   AccessDenied: ({ bucket, accessKeyId, permission }) =>
-    `the access key ${accessKeyId} may not do this in ${bucket}: it needs the right ${permission}`,
+    `access to ${bucket} denied: access key ${accessKeyId} needs the permission ${permission}`,
   403: ({ bucket, accessKeyId, permission }) =>
-    `${bucket} refuses the access key ${accessKeyId}: is its secret right, does it have ${permission}?`,
+    `${bucket} rejected access key ${accessKeyId}: check its secret and that it has ${permission}`,
   InvalidAccessKeyId: ({ host, accessKeyId }) =>
-    `${host} does not know the access key ${accessKeyId}: check AWS_ACCESS_KEY_ID, AWS_PROFILE`,
+    `${host} does not recognize access key ${accessKeyId}: check AWS_ACCESS_KEY_ID, AWS_PROFILE`,
   SignatureDoesNotMatch: ({ accessKeyId }) =>
     `the secret of the access key ${accessKeyId} is wrong: check AWS_SECRET_ACCESS_KEY`,
   ExpiredToken: ({ accessKeyId }) =>
-    `the session of the access key ${accessKeyId} has ended: get new credentials`,
+    `the session of the access key ${accessKeyId} has expired: get new credentials`,
   RequestTimeTooSkewed: clockSkewMessage,
   RequestExpired: clockSkewMessage,
   PermanentRedirect: wrongRegionMessage,
@@ -102,5 +102,5 @@ const messagesByCode: Readonly<Record<string, (failure: S3Failure) => string>> =
   IllegalLocationConstraintException: wrongRegionMessage,
   301: wrongRegionMessage,
   NotImplemented: ({ bucket, host }) =>
-    `${bucket}: ${host} lacks a part of S3 that a backup needs, such as conditional writes`,
+    `${bucket}: ${host} lacks an S3 feature that backups need, such as conditional writes`,
 }

@@ -20,7 +20,7 @@ const awsWebUrlPattern =
  */
 export function parseS3Location(text: string): S3Location | undefined {
   if (awsWebUrlPattern.test(text)) {
-    throw new RangeError(`it is a web address: write s3://BUCKET/NAME, not ${text}`)
+    throw new RangeError(`web addresses are not supported: use s3://BUCKET/NAME, not ${text}`)
   }
   // Accept a single slash too, because `path.join()` collapses the two.
   const [, bucket, rest = ''] = /^s3:\/\/?([^/?]*)(.*)$/is.exec(text) ?? []
@@ -32,7 +32,7 @@ export function parseS3Location(text: string): S3Location | undefined {
   // object.
   if (/^\w[\w.-]+$/.test(bucket) && !/(^|\/)\.\.?(\/|$)/.test(name))
     return { bucket, name, endpoint }
-  throw new RangeError(`no bucket is named: write s3://BUCKET/NAME, not ${text}`)
+  throw new RangeError(`invalid S3 URL: use s3://BUCKET/NAME, not ${text}`)
 }
 
 /**

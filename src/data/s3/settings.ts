@@ -53,7 +53,7 @@ function validateEndpoint(endpoint: string): string {
   const hasNoQueryOrLogin = url?.search === '' && url.username === '' && url.password === ''
   if (/^https?:$/.test(url?.protocol ?? '') && hasNoQueryOrLogin) return endpoint
   const redactedUrl = endpoint.replace(/\/\/.*@/, '//…@')
-  const problem = `the endpoint of S3 is a URL such as https://s3.example.com, not ${redactedUrl}`
+  const problem = `the S3 endpoint must be a URL such as https://s3.example.com, not ${redactedUrl}`
   throw new BucketError(problem, { code: 'EINVAL' })
 }
 

@@ -99,7 +99,7 @@ class DatabaseCopier {
     const revision = schema.decodeRevision(leaf.bytes, leaf.keyStart(last), leaf.valueStart(last))
     if (revision !== undefined) return revision.main
     const location = `${this.#database.file} at ${leaf.offset(last)}`
-    throw new SnapshotError(`cannot restore ${location}: the record's key is no revision`)
+    throw new SnapshotError(`cannot restore ${location}: the record's key is not a revision`)
   }
 
   /**

@@ -50,7 +50,7 @@ export async function setPassword(
     if (hasPendingChange) {
       throw new SnapshotError(
         `the log of ${dataDir} changes user ${user} once more when the member starts; ` +
-          'start it, stop it in the ordinary way, and try again',
+          'start it, stop it cleanly, and try again',
       )
     }
     const stored = await database.get('authUsers', key)
@@ -72,7 +72,7 @@ async function checkWalExists(walDir: string, files: Files): Promise<void> {
   const names = (await files.exists(walDir)) ? await files.list(walDir) : []
   if (names.some((name) => name.endsWith('.wal'))) return
   throw new SnapshotError(
-    `there is no log in ${walDir}; name the directory that the member has for it: --wal-dir=DIR`,
+    `there is no log in ${walDir}; specify the WAL directory of the member with --wal-dir=DIR`,
   )
 }
 

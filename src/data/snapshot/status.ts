@@ -107,7 +107,8 @@ class StatusCollector {
       const revision = decodeRevision(bytes, keyStart, valueStart)
       const key = findUserKey(bytes, valueStart, valueStart + leaf.valueSize(index))
       if (revision === undefined || key === undefined) {
-        const problem = revision === undefined ? 'key is no revision' : 'value is no key-value pair'
+        const problem =
+          revision === undefined ? 'key is not a revision' : 'value is not a key-value pair'
         throw new SnapshotError(`cannot read the record at ${leaf.offset(index)}: its ${problem}`)
       }
       this.#revision = revision.main

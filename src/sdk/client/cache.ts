@@ -281,7 +281,7 @@ export class Cache<T = string> {
   async #parseEvents({ events }: WatchResponse): Promise<CacheUpdate<T>[]> {
     const updates: CacheUpdate<T>[] = []
     for (const event of events) {
-      if (!(event instanceof LazyEvent)) throw new Error('the watch was to decode late')
+      if (!(event instanceof LazyEvent)) throw new Error('expected a lazily decoded watch event')
       const { isDeletion, pair } = event.change
       const key = this.#keyOf(pair)
       const parsed = isDeletion ? undefined : await this.#parseValue(key, pair)

@@ -218,7 +218,8 @@ type PartialChange = { -readonly [K in keyof Change]?: Change[K] }
  */
 function toChange(stored: Batch[number] | undefined, prefixLength: number): Change {
   const isInitial = stored instanceof KeyValueView
-  if (!(isInitial || stored instanceof LazyEvent)) throw new Error('the watch was to decode late')
+  if (!(isInitial || stored instanceof LazyEvent))
+    throw new Error('expected a lazily decoded watch event')
   const event: Omit<StoredChange, 'revision'> = isInitial
     ? { isDeletion: false, pair: stored }
     : stored.change

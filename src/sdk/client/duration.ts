@@ -8,7 +8,9 @@ export type Duration = number | string
 export function durationMs(duration: Duration): number {
   const ms = toMilliseconds(duration)
   if (Number.isFinite(ms) && ms >= 0) return ms
-  throw new TypeError(`${duration} is not a duration; write milliseconds, or '30s', '1h30m'`)
+  throw new TypeError(
+    `${duration} is not a duration; use milliseconds or a string such as '30s' or '1h30m'`,
+  )
 }
 
 /**
@@ -19,5 +21,7 @@ export function ttlSeconds(ttl: Duration): number {
   const ms = durationMs(ttl)
   // Reject less than a second, because `ttl: 30` was most likely meant as seconds.
   if (ms >= 1000) return Math.ceil(ms / 1000)
-  throw new TypeError(`a lease lives for at least a second, not ${ms} ms; write '30s' for seconds`)
+  throw new TypeError(
+    `a lease TTL must be at least 1 second, not ${ms} ms; write '30s' for seconds`,
+  )
 }

@@ -57,23 +57,24 @@ export interface CallContext {
   timeoutMs: number
 }
 
-const unknownOutcomeAdvice = 'it may have been done or not: look before you repeat it'
+const unknownOutcomeAdvice =
+  'the request may or may not have been applied: check before you retry it'
 
 const adviceByCode: Partial<Record<EtcdErrorCode, string>> = {
   authFailed: 'check `user` and `password` of the client',
-  compacted: 'this history was removed: start again at the current revision',
+  compacted: 'this revision was compacted: start again at the current revision',
   corrupt: 'run `tsctl doctor`',
   duplicateKey: 'a transaction may put each key once',
   leaderChanged: unknownOutcomeAdvice,
-  leaseNotFound: 'the lease has run out or was revoked: make a new one',
-  noSpace: 'the database is full: run `tsctl doctor`, which says how to make room',
+  leaseNotFound: 'the lease has expired or was revoked: create a new one',
+  noSpace: 'the database is full: run `tsctl doctor`, which explains how to free space',
   permissionDenied: 'the user needs a role with a permission for these keys',
-  requestTooLarge: 'etcd takes 1.5 MiB in one request, unless --max-request-bytes says otherwise',
+  requestTooLarge: 'etcd limits a request to 1.5 MiB by default (--max-request-bytes)',
   timeout: unknownOutcomeAdvice,
   timeoutDueToConnectionLost: unknownOutcomeAdvice,
   timeoutDueToLeaderFail: unknownOutcomeAdvice,
-  tooManyOps: 'etcd takes 128 operations in one transaction, unless --max-txn-ops says otherwise',
-  userEmpty: 'this etcd requires a user: give the client `user` and `password`',
+  tooManyOps: 'etcd limits a transaction to 128 operations by default (--max-txn-ops)',
+  userEmpty: 'this etcd requires a user: set the `user` and `password` options',
 }
 
 /**
@@ -146,7 +147,7 @@ export function timeoutError(
   const isSent = !(cause instanceof Error) || cause instanceof RpcError
   const outcomeWarning = writeLabelPattern.test(label) ? `; ${unknownOutcomeAdvice}` : ''
   const reason = isSent
-    ? `the connection is open, but no answer arrives${outcomeWarning}`
+    ? `the connection is open, but the server does not respond${outcomeWarning}`
     : describeConnectError(cause)
   const endpointList = endpoints.join(', ')
   const message = `${label}: no answer from ${endpointList} within ${timeoutMs / 1000} s: ${reason}`

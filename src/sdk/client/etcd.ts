@@ -97,7 +97,7 @@ export class Etcd {
     }
     if (typeof target === 'object' && 'services' in target) {
       const problem = 'this client comes from the other build of tsctl (ES module or CommonJS)'
-      throw new TypeError(`${problem}: make one below a prefix with its own prefix()`)
+      throw new TypeError(`${problem}: call its prefix() method instead`)
     }
     const options =
       typeof target === 'string' || isList(target) ? { endpoints: target } : (target ?? {})

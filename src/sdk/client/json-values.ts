@@ -42,7 +42,9 @@ export function parseJson<T>(key: string | Uint8Array, text: string): T {
     return JSON.parse(text) as T
   } catch (cause) {
     const name = JSON.stringify(typeof key === 'string' ? key : Buffer.from(key).toString())
-    throw new SyntaxError(`the value of ${name} is no JSON: ${(cause as Error).message}`, { cause })
+    throw new SyntaxError(`the value of ${name} is not valid JSON: ${(cause as Error).message}`, {
+      cause,
+    })
   }
 }
 
@@ -59,7 +61,7 @@ export async function parseAndValidateJson<T>(
   try {
     json = JSON.parse(text)
   } catch (cause) {
-    throw new ValueError(key, ['it is no JSON'], { cause })
+    throw new ValueError(key, ['it is not valid JSON'], { cause })
   }
   const result = await schema['~standard'].validate(json)
   if (result.issues === undefined) return result.value

@@ -53,7 +53,7 @@ export async function holdSession(
     await session.close()
     // There is nothing to revoke once the client is closed or the lease is lost.
     if (session.lost.aborted || link.closeSignal.aborted) return
-    await link.call('end of a lease', {}, revoke)
+    await link.call('revoke lease', {}, revoke)
   }
   return {
     session,

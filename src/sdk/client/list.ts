@@ -145,7 +145,7 @@ function rangeAfter(
   { descending, sortBy = 'key' }: ListSettings,
 ): KeyRange | undefined {
   if (after === undefined) return range
-  if (sortBy !== 'key') throw new TypeError('`after` goes with the order of the keys')
+  if (sortBy !== 'key') throw new TypeError('`after` requires sorting by key')
   if (descending) return after.compare(range.key) > 0 ? { ...range, range_end: after } : undefined
   const key = Buffer.concat([after, Buffer.of(0)])
   return key.compare(range.key) > 0 ? { ...range, key } : range

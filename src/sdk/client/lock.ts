@@ -226,7 +226,7 @@ async function waitTimeoutError(
   const request = oldestKeyRequest(queuePrefix(name))
   try {
     await connection.kv.range(request, { deadlineMs: probeTimeoutMs })
-    return new TimeoutError(`${label}: somebody else holds it`, { isHeld: true })
+    return new TimeoutError(`${label}: another client holds it`, { isHeld: true })
   } catch {
     return link.createTimeoutError(label, ms, connection)
   }
@@ -234,7 +234,7 @@ async function waitTimeoutError(
 
 const leadershipLostError = ({ session }: HeldSession): unknown =>
   session.lost.reason ??
-  new EtcdError('leaseNotFound', { message: 'proclaim: somebody else leads by now' })
+  new EtcdError('leaseNotFound', { message: 'proclaim: another client is now the leader' })
 
 function createLock(link: ClientLink, { entry, session, end }: AcquiredClaim): Lock {
   const key = entry.key.toString()

@@ -48,7 +48,7 @@ export async function registerKey(
     link.releases.delete(releaseOnClose)
     // Closing the client has already released the key.
     if (link.closeSignal.aborted) return
-    await link.call(`end of ${label}`, {}, (_connection, callOptions) =>
+    await link.call(`release of ${label}`, {}, (_connection, callOptions) =>
       registration.end(callOptions),
     )
   }

@@ -77,7 +77,7 @@ export class Transaction {
         : field === 'value'
           ? { value: toBuffer(value) }
           : undefined
-    if (operand === undefined) throw new TypeError(`${field} is compared with a number`)
+    if (operand === undefined) throw new TypeError(`${field} must be compared with a number`)
     const target = {
       key: this.#fullKey(key),
       target: compareTargets[field],

@@ -125,7 +125,10 @@ export async function startClusterWithPorts(
   const caller = startedBy()
   const savedPeerPorts = options.dir === undefined ? undefined : await loadPeerPorts(options.dir)
   const { size = savedPeerPorts?.length ?? 3 } = options
-  if (!Number.isInteger(size) || size < 1) throw new TypeError(`a cluster of ${size} members`)
+  if (!Number.isInteger(size) || size < 1)
+    throw new TypeError(
+      `cannot start a cluster of ${size} members: size must be a positive integer`,
+    )
   if (savedPeerPorts !== undefined && savedPeerPorts.length !== size) {
     throw new Error(
       `${options.dir} holds a cluster of ${savedPeerPorts.length} members, not of ${size}`,
@@ -317,7 +320,8 @@ class Cluster implements RunningCluster {
     for (;;) {
       const leader = this.#findLeader()
       if (leader !== undefined) return leader
-      if (systemClock.now() >= deadlineMs) throw new Error('no member was followed by a majority')
+      if (systemClock.now() >= deadlineMs)
+        throw new Error('timed out waiting for a leader that a majority follows')
       await sleep(pollIntervalMs)
     }
   }

@@ -154,7 +154,7 @@ function parseStatusCode(code: StatusCode | string): StatusCode {
   const status = errorCodes.find(
     (candidate) => normalize(statusName(candidate)) === normalize(code),
   )
-  if (status === undefined) throw new TypeError(`'${code}' is no gRPC status`)
+  if (status === undefined) throw new TypeError(`'${code}' is not a gRPC status`)
   return status
 }
 

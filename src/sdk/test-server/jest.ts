@@ -39,6 +39,6 @@ export const useSharedServer = (): SharedServer =>
 function globalHook(name: keyof TestRunnerHooks): TestRunnerHooks[keyof TestRunnerHooks] {
   const jestHook: unknown = Reflect.get(globalThis, name)
   if (typeof jestHook !== 'function')
-    throw new Error(`${name}() is not there: is this a test of jest?`)
+    throw new Error(`${name}() is not defined: tsctl/jest must be used in a Jest test`)
   return (callback) => jestHook(callback)
 }

@@ -72,7 +72,7 @@ export async function loadPeerPorts(dir: string): Promise<number[] | undefined> 
   }
   const ports: unknown = JSON.parse(text)
   if (Array.isArray(ports) && ports.every((port) => Number.isInteger(port))) return ports
-  throw new Error(`${file} holds no ports`)
+  throw new Error(`${file} does not contain a list of ports`)
 }
 
 export async function savePeerPorts(dir: string, ports: readonly number[]): Promise<void> {

@@ -114,7 +114,7 @@ function callerLocation(): string {
   const isCallerFrame = (line: string) =>
     frameDirectory(line) !== ownDirectory && !/node:|(at |\()<anonymous>/.test(line)
   const callerFrame = lines.find(isCallerFrame)
-  return callerFrame?.replace(/^\s*at\s+(async\s+)?/, '') ?? 'an unknown place'
+  return callerFrame?.replace(/^\s*at\s+(async\s+)?/, '') ?? 'an unknown location'
 }
 
 /**

@@ -56,7 +56,8 @@ export interface WorkerStartResult {
  */
 export async function startInThread(options: StartOptions): Promise<RunningServer> {
   const { clock, log, ...workerOptions } = options
-  if (clock !== undefined) throw new TypeError('a clock cannot be given to another thread')
+  if (clock !== undefined)
+    throw new TypeError('the clock option cannot be used with a server in another thread')
   const thread = new ServerThread((line) => log?.write(line))
   try {
     const level = log?.level
@@ -109,7 +110,7 @@ class ServerThread {
       syncResponse = response
     })
     if (Atomics.wait(wake, 0, 0, syncCallTimeoutMs) === 'timed-out') {
-      throw new Error(`the server's thread does not answer ${method}`)
+      throw new Error(`the server's thread did not respond to ${method}`)
     }
     for (let received = receiveMessageOnPort(this.#port); received; ) {
       this.#onMessage(received.message as WorkerResponse | LogLine)

@@ -49,7 +49,9 @@ export async function joinCluster(
   const peers = configuredMembers.filter(({ name }) => name !== config.name)
   const urls = peers.flatMap(({ peerUrls }) => peerUrls).sort()
   if (urls.length === 0) {
-    throw new ConfigError('cannot fetch cluster info from peer urls: no other member is named')
+    throw new ConfigError(
+      'cannot fetch cluster info from peer urls: --initial-cluster lists no other member',
+    )
   }
   const { clusterId, members } = await fetchClusterInfo(urls, options)
   const localMember = matchLocalMember(configuredMembers, members, config.name)
@@ -119,7 +121,7 @@ function matchLocalMember(
     }
     if (configuredMember.name === name) localMember = member
   }
-  if (localMember === undefined) throw new ConfigError(`the cluster does not know a member ${name}`)
+  if (localMember === undefined) throw new ConfigError(`the cluster has no member named ${name}`)
   return localMember
 }
 

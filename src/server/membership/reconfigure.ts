@@ -136,7 +136,8 @@ export class Reconfigurer {
     caller: Caller,
   ): Promise<MemberRecord[]> {
     const outcome = await this.#deps.proposer.proposeConfChange(change, { caller })
-    if (outcome.kind !== 'members') throw new Error(`${outcome.kind} is no outcome of a change`)
+    if (outcome.kind !== 'members')
+      throw new Error(`${outcome.kind} is not the outcome of a membership change`)
     return outcome.members
   }
 

@@ -24,7 +24,7 @@ export function membershipAfterChange(current: Membership, change: ConfChange): 
   if (change.type === ConfChangeType.ConfChangeAddLearnerNode) learners.push(id)
   assert(
     voters.length > 0 || current.voters.length === 0,
-    `change ${change.id} takes away the last voter ${id.toString(16)}`,
+    `change ${change.id} removes the last voter ${id.toString(16)}`,
   )
   return { voters: sortedIds(voters), learners: sortedIds(learners) }
 }

@@ -25,8 +25,8 @@ export class Inflights {
   #bytes = 0
 
   constructor(limits: InflightLimits) {
-    assert(limits.countMax > 0, `inflights need room for one append, got ${limits.countMax}`)
-    assert(limits.bytesMax > 0, `inflights need room for some bytes, got ${limits.bytesMax}`)
+    assert(limits.countMax > 0, `inflights need a positive countMax, got ${limits.countMax}`)
+    assert(limits.bytesMax > 0, `inflights need a positive bytesMax, got ${limits.bytesMax}`)
     this.#limits = limits
   }
 

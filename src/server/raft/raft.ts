@@ -211,7 +211,7 @@ export class Raft {
 
   /** Resets all per-role state for `term`, which is the current term or a later one. */
   reset(term: number): void {
-    assert(term >= this.#term, `term would fall from ${this.#term} to ${term}`)
+    assert(term >= this.#term, `term would decrease from ${this.#term} to ${term}`)
     if (term !== this.#term) this.vote = noMember
     this.#term = term
     this.leader = noMember
@@ -246,9 +246,9 @@ export class Raft {
 
 function checkConfig(config: RaftConfig): void {
   const { id, electionTicks, heartbeatTicks } = config
-  assert(id !== noMember, 'id 0 means nobody')
+  assert(id !== noMember, 'member ID must not be 0, which means nobody')
   assert(
     heartbeatTicks > 0 && electionTicks > heartbeatTicks,
-    `electionTicks ${electionTicks} must exceed heartbeatTicks ${heartbeatTicks}, and that 0`,
+    `electionTicks ${electionTicks} must exceed heartbeatTicks ${heartbeatTicks}, which must be positive`,
   )
 }

@@ -318,7 +318,7 @@ export class RawNode {
     const raft = this.#raft
     assert(
       this.#outstanding?.ready === ready,
-      'advance() of another Ready than the one that is out',
+      'advance() was called while another Ready is outstanding',
     )
     const { ownVote } = this.#outstanding
     this.#outstanding = undefined

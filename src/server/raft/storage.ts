@@ -91,7 +91,7 @@ export class MemoryStorage implements Storage {
     const { index } = this.#lastCompacted
     assert(
       index < lo && lo <= hi && hi <= this.lastIndex() + 1,
-      `entries [${lo}, ${hi}) asked, [${index + 1}, ${this.lastIndex() + 1}) kept`,
+      `entries [${lo}, ${hi}) requested, [${index + 1}, ${this.lastIndex() + 1}) kept`,
     )
     return sliceToBytes(this.#entries, { from: lo - index - 1, to: hi - index - 1 }, bytesMax)
   }

@@ -136,8 +136,8 @@ async function forceNewCluster(
   // data.
   if (hardState.term === 1 && snap === undefined) {
     throw new ConfigError(
-      '--force-new-cluster: this member has no data yet, and would begin an empty cluster; ' +
-        'start one that has data with this flag',
+      '--force-new-cluster: this member has no data yet and would start an empty cluster; ' +
+        'use this flag on a member that has data',
     )
   }
   await wal.save(forcedLog.hardState, forcedLog.appended, true)
@@ -247,7 +247,8 @@ interface BootstrapData {
 function newClusterBootstrap(config: ServerConfig): BootstrapData {
   const members = initialClusterMembers(config)
   const localMember = members.find(({ name }) => name === config.name)
-  if (localMember === undefined) throw new ConfigError(`no member is called ${config.name}`)
+  if (localMember === undefined)
+    throw new ConfigError(`--initial-cluster has no member named ${config.name}`)
   const entries = bootstrapEntries(members)
   const hardState = { term: 1, vote: 0n, commit: entries.length }
   const clusterIdValue = clusterId(members.map(({ id }) => id))
@@ -304,12 +305,12 @@ function checkPosition(
   if (snap !== undefined && snap.index > consistent.index) {
     throw new DataDirError(
       "failed to find database snapshot file (snap: snapshot file doesn't exist): " +
-        `${dbFile} stands at ${consistent.index}, before the newest snapshot at ${snap.index}`,
+        `${dbFile} is at index ${consistent.index}, before the newest snapshot at ${snap.index}`,
     )
   }
   if (consistent.index > Math.max(last, snap?.index ?? 0)) {
     throw new DataDirError(
-      `${dbFile} stands at index ${consistent.index}, but the log in ${walDir} ends at ${last}`,
+      `${dbFile} is at index ${consistent.index}, but the log in ${walDir} ends at ${last}`,
     )
   }
 }

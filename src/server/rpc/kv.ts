@@ -148,7 +148,7 @@ function propose(
 }
 
 function encodeWriteOutcome({ headers }: KvDeps, outcome: Outcome): Buffer {
-  if (outcome.kind !== 'operation') throw new Error(`${outcome.kind} is no outcome of a write`)
+  if (outcome.kind !== 'operation') throw new Error(`${outcome.kind} is not the outcome of a write`)
   return encodeOpResult(headers.encoded(outcome.revision), outcome.result)
 }
 
@@ -162,7 +162,7 @@ async function txn(deps: KvDeps, data: Buffer, call: ServerCall): Promise<Buffer
     caller: call,
     request: { txn: request },
   })
-  if (outcome.kind !== 'txn') throw new Error(`${outcome.kind} is no outcome of a txn`)
+  if (outcome.kind !== 'txn') throw new Error(`${outcome.kind} is not the outcome of a txn`)
   const capacityWait = call.reserveResponse?.(estimateTxnBytes(outcome.result))
   if (capacityWait !== undefined) await capacityWait
   return encodeTxnResult(deps.headers.encoded(outcome.revision), outcome.result)

@@ -167,7 +167,7 @@ export async function peerTls(
   const isSelfSigned = peerAutoTls && certFile === undefined && keyFile === undefined
   if (isSelfSigned && peerTrustedCaFile !== undefined) {
     throw new ConfigError(
-      '--peer-trusted-ca-file needs --peer-cert-file: no authority vouches for --peer-auto-tls',
+      '--peer-trusted-ca-file needs --peer-cert-file: certificates from --peer-auto-tls are not signed by a CA',
     )
   }
   return portTls(config, platform, {

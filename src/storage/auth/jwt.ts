@@ -178,7 +178,7 @@ function createKeyPairSigner(options: JwtOptions, method: KeyAlgorithm): Signer 
   const curve = curves[options.signMethod]
   const hasExpectedCurve = curve === undefined || key.asymmetricKeyDetails?.namedCurve === curve
   if (key.asymmetricKeyType !== type || !hasExpectedCurve) {
-    throw new TokenError(`auth: the key is not one for ${options.signMethod}`)
+    throw new TokenError(`auth: the key cannot be used with ${options.signMethod}`)
   }
   if (publicKey !== undefined && !publicKey.equals(key)) {
     throw new TokenError("auth: public and private keys don't match")

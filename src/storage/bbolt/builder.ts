@@ -65,7 +65,7 @@ export class PageBuilder {
    * The meta page contents for the finished file. They are available after `end()` has been called.
    */
   get meta(): Meta {
-    assert(this.#meta !== undefined, 'end() comes first')
+    assert(this.#meta !== undefined, 'end() must be called first')
     return this.#meta
   }
 
@@ -74,18 +74,18 @@ export class PageBuilder {
    * to the bucket's existing tree.
    */
   beginBucket(name: string, edge?: TreeEdge): void {
-    assert(this.#bucket === undefined, 'endBucket() comes first')
+    assert(this.#bucket === undefined, 'endBucket() must be called first')
     this.#bucket = { name: Buffer.from(name), tree: this.#createTree(0, edge) }
   }
 
   add(item: Item): void {
-    assert(this.#bucket !== undefined, 'beginBucket() comes first')
+    assert(this.#bucket !== undefined, 'beginBucket() must be called first')
     this.#bucket.tree.add(item)
   }
 
   /** Adds all items of a leaf that was read from another file. */
   addLeaf(leaf: Leaf): void {
-    assert(this.#bucket !== undefined, 'beginBucket() comes first')
+    assert(this.#bucket !== undefined, 'beginBucket() must be called first')
     this.#bucket.tree.addLeaf(leaf)
   }
 
@@ -98,7 +98,7 @@ export class PageBuilder {
   }
 
   endBucket(): void {
-    assert(this.#bucket !== undefined, 'beginBucket() comes first')
+    assert(this.#bucket !== undefined, 'beginBucket() must be called first')
     const { name, tree } = this.#bucket
     this.#root.add({ key: name, value: tree.endAsBucketValue() })
     this.#bucket = undefined
@@ -106,7 +106,7 @@ export class PageBuilder {
 
   /** Writes the root bucket and completes the last chunk. */
   end(): void {
-    assert(this.#bucket === undefined, 'endBucket() comes first')
+    assert(this.#bucket === undefined, 'endBucket() must be called first')
     this.#meta = newMeta(this.#pageSizeBytes, this.#root.endAsRoot(), this.#ids.next)
     this.#chunks.flush()
   }

@@ -367,7 +367,7 @@ export class WriteTxn {
 
   /** Commits the changes as the latest revision and notifies the watchers. */
   end(): readonly StoredRecord[] {
-    assert(this.isOpen, 'a transaction ends once')
+    assert(this.isOpen, 'the transaction has already ended')
     this.isOpen = false
     this.commit(this.changes)
     return this.changes

@@ -38,7 +38,7 @@ export class WatchStream implements AsyncIterable<WatchBatch> {
    * result to the client.
    */
   create(request: WatchCreateOptions): WatchCreateResult {
-    assert(!this.#queue.closed, 'a closed watch stream takes no watchers')
+    assert(!this.#queue.closed, 'cannot create a watcher on a closed watch stream')
     const failureReason = this.#rejectionReason(request)
     if (failureReason !== undefined) return this.rejectCreate(failureReason)
     const watcher = this.#createWatcher(request)

@@ -204,7 +204,7 @@ test.each([
   [['history'], 128, /^Error: history takes one key, or a prefix that ends with the separator$/],
   [['diff', '/app'], 128, /^Error: diff needs --from or --to/],
   [['diff', 'a', 'b', 'c'], 128, /^Error: diff takes one prefix or two/],
-  [['ls', '--from', '999'], 1, /revision 999 lies ahead; the newest is 12$/],
+  [['ls', '--from', '999'], 1, /revision 999 does not exist yet; the newest is 12$/],
 ])('%j fails with %i', async (words, code, message) => {
   const answer = await run(words, { connection: 'real', env: env(server.endpoint) })
   expect([answer.code, lastLine(answer)]).toEqual([code, expect.stringMatching(message)])

@@ -39,7 +39,10 @@ test('wait ends when the key is as wanted, or with 7', async () => {
 test('wait says that nobody answered, and nothing of the key, with 2', async () => {
   const flags = ['--endpoints=127.0.0.1:1', '--dial-timeout=50ms']
   const got = await run(['wait', 'k', '--timeout=50ms', ...flags], { connection: 'real' })
-  expect([got.code, lastLine(got)]).toEqual([2, expect.stringContaining('no server said whether')])
+  expect([got.code, lastLine(got)]).toEqual([
+    2,
+    expect.stringContaining('no server reported whether'),
+  ])
 })
 
 test('compaction --keep counts back from the newest revision', async () => {

@@ -46,7 +46,7 @@ test.each([
   ['context set a/b --endpoints a:1', 128, '"a/b" cannot name a context'],
   ['context use b', 1, 'no context b in FILE; it has x'],
   ['context remove b', 1, 'no context b in FILE'],
-  ['context show', 1, 'no context is in use; name one'],
+  ['context show', 1, 'no context is in use; specify a context name'],
   ['context set x', 128, 'nothing to change'],
   ['context import helm', 128, 'context import reads the files of kubeadm'],
 ])('%s is refused', async (line, code, message) => {
@@ -225,7 +225,7 @@ spec:
   test('a folder without any says what was looked for', async () => {
     using contexts = await withContexts()
     const got = await contexts.run(['context', 'import', 'kubeadm', contexts.folder])
-    expect(got.stderr).toContain('is this a control plane of kubeadm?')
+    expect(got.stderr).toContain('is this a kubeadm control plane node?')
     expect(got.code).toBe(1)
   })
 })

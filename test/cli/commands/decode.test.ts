@@ -61,7 +61,7 @@ describe('JSON in a running cluster', () => {
     const { stdout, stderr } = await tsctl('find', '--decode', '--value', 'zones', '-0')
     expect([stdout.toString(), stderr]).toEqual([
       'limits\0',
-      '1 value is encrypted or damaged, so they may match or not\n',
+      '1 value is encrypted or corrupt and could not be searched\n',
     ])
     await tsctl('del', 'secret')
   })
@@ -129,7 +129,7 @@ describe('what Kubernetes has encrypted', () => {
     const none = await tsctl('get', key, '--decode', '--encryption-provider-config=package.json')
     expect([none.code, none.stderr]).toEqual([
       1,
-      'Error: package.json: it is no EncryptionConfiguration: it has no resources\n',
+      'Error: package.json: it is not an EncryptionConfiguration: it has no resources\n',
     ])
   })
 })

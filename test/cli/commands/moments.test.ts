@@ -67,9 +67,9 @@ test('rollback puts back what was deleted', async () => {
 
 test('a moment that it does not have is refused with those that it has', async () => {
   const from = async (moment: string) => (await cli('ls', '--from', `${folder}@${moment}`)).stderr
-  expect(await from('99')).toContain('revision 99 lies ahead; the newest is 4')
+  expect(await from('99')).toContain('revision 99 does not exist yet; the newest is 4')
   expect(await from(early)).toContain('it begins at ')
-  expect(await from('2999-01-01')).toContain('has not come yet')
+  expect(await from('2999-01-01')).toContain('is in the future')
   expect((await cli('ls', '--from', '@20m')).stderr).toContain('context set NAME --backup FOLDER')
   expect((await cli('ls', '--from', `${folder}x@20m`)).stderr).toContain('no such file')
 })
@@ -126,7 +126,9 @@ test('a context knows the backup of its cluster', async () => {
     await using other = await startEmbedded({ storage: 'memory' })
     await typed('context', 'set', 'other', '--endpoints', other.endpoint, '--backup', folder)
     const own = await typed('history', '/app/mode', '--from', 'other')
-    expect(own).toMatch(/^the backup in .* is of another history, for (this is|the) cluster .*\n$/)
+    expect(own).toMatch(
+      /^the backup in .* belongs to another history, because (this is|the) cluster .*\n$/,
+    )
 
     // What cannot be read takes nothing away from what the cluster knows.
     const begin = Buffer.from(JSON.stringify({ format: 1000 }))

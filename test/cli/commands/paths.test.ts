@@ -15,7 +15,7 @@ beforeAll(async () => {
 afterAll(() => rm(dir, { recursive: true }))
 
 /** No bucket has such a short name, so that none is asked even without the check. */
-const bucket = 'it has to be on this machine, and cannot be in a bucket'
+const bucket = 'must be a local path, not an S3 URL'
 
 test.each([
   ['snapshot restore FOLDER --data-dir NEW', 'open FOLDER: is a directory'],

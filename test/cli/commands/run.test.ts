@@ -69,7 +69,9 @@ describe('a cluster', () => {
     expect(options({}).members).toBe(1)
     expect(options({ members: 3 }).members).toBe(3)
     expect(() => options({ members: 0 })).toThrow('run needs at least one member')
-    expect(() => options({ members: 3, port: 2379 })).toThrow('--port is for a single member')
+    expect(() => options({ members: 3, port: 2379 })).toThrow(
+      '--port cannot be used with more than one member',
+    )
   })
 
   test('is found by its variables, all members', async () => {

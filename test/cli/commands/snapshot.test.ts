@@ -65,10 +65,10 @@ function sending(answers: DeepPartial<SnapshotResponse>[], failure?: Error) {
 test('a device or a pipe is not replaced by a file', async () => {
   execFileSync('mkfifo', [file])
   const result = await run(['snapshot', 'save', file], sending(pieces))
-  const advice = `to write into it: snapshot save - > ${file}`
+  const advice = `to write to it, use: snapshot save - > ${file}`
   expect(result).toMatchObject({
     code: 5,
-    stderr: `Error: ${file} is no file, and one would take its place; ${advice}\n`,
+    stderr: `Error: ${file} is not a regular file and would be replaced; ${advice}\n`,
   })
   expect((await stat(file)).isFIFO()).toBe(true)
 })
@@ -203,7 +203,7 @@ test.each([[], ['--from', recordedFile]])(
   async (...from) => {
     const result = await run(['snapshot', 'save', `${dir}/`, ...from])
     const name = path.join(dir, 'snapshot.db')
-    const hint = `${dir}/ is a folder; name the file in it: ${name}\n`
+    const hint = `${dir}/ is a folder; specify a file name, such as ${name}\n`
     const reason = `(rename ${dir}/.part ${dir}/: file exists)`
     const stderr = `${hint}Error: could not rename ${dir}/.part to ${dir}/ ${reason}\n`
     expect(result).toMatchObject({ code: 5, stderr })

@@ -164,7 +164,7 @@ test('without a home directory there are no contexts, and no harm', async () => 
     'Error: no context a: there is no home directory (HOME or XDG_CONFIG_HOME)\n',
   )
   const set = await run(['context', 'set', 'a', '--endpoints=a:1'], { env: {} })
-  expect(set.stderr).toBe('Error: no place for contexts: neither HOME nor XDG_CONFIG_HOME is set\n')
+  expect(set.stderr).toBe('Error: cannot save contexts: neither HOME nor XDG_CONFIG_HOME is set\n')
 })
 
 const options = (words: readonly string[], env: Record<string, string> = {}): GlobalOptions =>

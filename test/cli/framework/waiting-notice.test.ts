@@ -33,7 +33,7 @@ test('a get that finds nothing says so to a person alone', async () => {
 test('watch, lock and elect say that they wait', async () => {
   const isTerminal = { isTerminal: true }
   const watching = liveRun(['watch', 'w', '--time', '--count', '1'], env, isTerminal)
-  await watching.shows(/^waiting for changes; Ctrl-C ends it\n$/)
+  await watching.shows(/^waiting for changes; press Ctrl-C to cancel\n$/)
   await run(['put', 'w', '1'], { env, connection: 'real' })
   expect(await watching.code).toBe(0)
   expect(watching.stdout()).toMatch(/^\d{4}-\d\d-\d\d \d\d:\d\d:\d\d PUT\nw\n1\n$/)
@@ -44,7 +44,7 @@ test('watch, lock and elect say that they wait', async () => {
     const first = liveRun(words, env)
     await first.shows(/\//)
     const second = liveRun(words, env, isTerminal)
-    await second.shows(/waiting.*; Ctrl-C ends it\n/)
+    await second.shows(/waiting.*; press Ctrl-C to cancel\n/)
     first.interrupt()
     await second.shows(/\//)
     second.interrupt()

@@ -211,7 +211,7 @@ function suite(kind: string, stage: () => Stage, { hasHistory }: Traits = whole)
         return await listed(there.source, everything)
       }
       await expect(reading()).rejects.toThrow(
-        `revision 99999 lies ahead; the newest is ${story.last}`,
+        `revision 99999 does not exist yet; the newest is ${story.last}`,
       )
     },
   )

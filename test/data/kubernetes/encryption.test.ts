@@ -65,7 +65,7 @@ test.each([
 })
 
 test('a configuration that is none is refused', () => {
-  expect(() => parseEncryptionKeys({ kind: 'Pod' })).toThrow('it is no EncryptionConfiguration')
+  expect(() => parseEncryptionKeys({ kind: 'Pod' })).toThrow('it is not an EncryptionConfiguration')
   const short = { name: 'a', secret: 'YQ==' }
   const resources = [{ providers: [{ aescbc: { keys: [short] } }] }]
   expect(() => parseEncryptionKeys({ resources })).toThrow(

@@ -92,7 +92,7 @@ describeWithS3('a bucket', () => {
     const below = bucket().upload('less/below')
     await below.append([Buffer.alloc(8_400_000)])
     await bucket().abortUploads('le')
-    await expect(left.finish()).rejects.toThrow('could not be put together')
+    await expect(left.finish()).rejects.toThrow('could not be assembled from its parts')
     await below.finish()
     const failing = bucket().upload('failing')
     await failing.append([Buffer.alloc(8_400_000)])
@@ -176,7 +176,7 @@ describeWithS3('a bucket', () => {
     const cases: [Promise<unknown>, RegExp][] = [
       [openBucket('nowhere', settings()).list(''), /^bucket s3:\/\/nowhere not found at 127/],
       [write(asUser(accessKey, secretKey)), /^the access key reader may not .* s3:PutObject$/],
-      [write(asUser('nobody', 'x')), /does not know the access key nobody/],
+      [write(asUser('nobody', 'x')), /does not recognize access key nobody/],
       [write(asUser(writer, 'x')), /^the secret of the access key writer is wrong/],
       [write({ clock: { ...clock, wall: () => Date.now() - 3_600_000 } }), /^the local clock/],
       [

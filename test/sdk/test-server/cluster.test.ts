@@ -158,7 +158,7 @@ describe('a cluster of three', () => {
     const [first, second] = cluster.members as [ClusterMember, ClusterMember]
     const alone = failure(first.start())
     await first.kill()
-    expect((await alone).message).toBe('the start was given up')
+    expect((await alone).message).toBe('server startup was aborted')
     await Promise.all([first.start(), second.start()])
     expect(await get(second)).toBe('kept')
   })

@@ -427,7 +427,7 @@ test('settings that cannot work are refused', () => {
   expect(() => nodeOf(storage, { id: 0n })).toThrow('nobody')
   expect(() => nodeOf(storage, { heartbeatTicks: 10 })).toThrow('must exceed')
   expect(() => nodeOf(storage, { heartbeatTicks: 0 })).toThrow('must exceed')
-  expect(() => nodeOf(storage, { inflightMax: 0 })).toThrow('room for one append')
+  expect(() => nodeOf(storage, { inflightMax: 0 })).toThrow('a positive countMax')
 })
 
 test('election timeouts are drawn from one to two times the setting', () => {

@@ -133,7 +133,7 @@ test.each<[string, Omit<JwtOptions, 'ttlMs'>, string | RegExp]>([
   [
     'a key of another kind',
     { signMethod: 'ES256', privateKey: privatePem(rsa.privateKey) },
-    'auth: the key is not one for ES256',
+    'auth: the key cannot be used with ES256',
   ],
   [
     'a key of another curve',
@@ -141,7 +141,7 @@ test.each<[string, Omit<JwtOptions, 'ttlMs'>, string | RegExp]>([
       signMethod: 'ES256',
       publicKey: publicPem(createPublicKey(privatePem(curve('P-384').privateKey))),
     },
-    'auth: the key is not one for ES256',
+    'auth: the key cannot be used with ES256',
   ],
   [
     'keys that are no pair',

@@ -40,7 +40,7 @@ export const permissionQueryParser =
     checkRangeFlags(flags)
     const [operation, key, end, ...rest] = args
     if (operation !== 'read' && operation !== 'write') {
-      throw new UsageError(`auth ${command} needs read or write as its first word`)
+      throw new UsageError(`auth ${command} needs read or write as its first argument`)
     }
     if (key === undefined || rest.length > 0) {
       throw new UsageError(`auth ${command} needs one key and at most one range_end`)

@@ -33,7 +33,9 @@ async function findAccessRows(ctx: CommandContext, { operation, range }: Permiss
   const requiredType = Permission_Type[operation === 'read' ? 'READ' : 'WRITE']
   const { enabled } = await auth.authStatus(budget())
   if (!enabled)
-    ctx.warn('authentication is disabled, so everybody may; if it were enabled, these could:\n')
+    ctx.warn(
+      'authentication is disabled, so every client has access; if enabled, it would allow:\n',
+    )
   const grants = new Map<string, readonly Grant[]>()
   for (const role of (await auth.roleList(budget())).roles) {
     const permissions = rolePermissions(role, await auth.roleGet({ role }, budget()))
@@ -135,6 +137,6 @@ export const whoCanCommand = defineCommand({
       const userLabel = user === undefined ? 'no user' : `user ${user}`
       out.text(`${userLabel}, role ${role}: ${grants}\n`)
     })
-    if (rows.length === 0 && ctx.stderr.isTTY) ctx.warn('nobody may\n')
+    if (rows.length === 0 && ctx.stderr.isTTY) ctx.warn('no user or role has this permission\n')
   },
 })

@@ -16,5 +16,5 @@ export function requireFolderArg(args: readonly string[], commandName: string): 
 /** Opens an existing backup. Throws if `folder` was not written by `backup follow`. */
 export async function openBackupStore(ctx: CommandContext, folder: string): Promise<Store> {
   if (await isBackup(folder, ctx.files)) return openStore(folder, ctx)
-  throw new CommandError(`${folder} is not a folder of \`backup follow\``, { exitCode: 1 })
+  throw new CommandError(`${folder} is not a backup created by \`backup follow\``, { exitCode: 1 })
 }

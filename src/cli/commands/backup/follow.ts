@@ -30,15 +30,15 @@ export const followCommand = defineCommand({
       .argument('<folder>')
       .option(
         '--snapshot-every <duration>',
-        'time between two snapshots, 1d if left out',
+        'interval between snapshots (default 1d)',
         parseLongDurationMs,
       )
       .option(
         '--upload-every <duration>',
-        'time between two uploads to a bucket, 5s if left out',
+        'interval between uploads to S3 (default 5s)',
         parseLongDurationMs,
       )
-      .option('--metrics <address>', 'answer Prometheus at HOST:PORT, path /metrics'),
+      .option('--metrics <address>', 'serve Prometheus metrics at HOST:PORT/metrics'),
   options: followOptions,
   async run(ctx, options) {
     const { folder, snapshotEveryMs, uploadEveryMs } = options
@@ -88,8 +88,10 @@ export function followOptions(
   args: readonly string[],
 ): FollowOptions {
   const folder = requireFolderArg(args, 'follow')
-  if (snapshotEveryMs < snapshotEveryMsMin) throw new UsageError('--snapshot-every is at least 1m')
-  if (uploadEveryMs < uploadEveryMsMin) throw new UsageError('--upload-every is at least 100ms')
+  if (snapshotEveryMs < snapshotEveryMsMin)
+    throw new UsageError('--snapshot-every must be at least 1m')
+  if (uploadEveryMs < uploadEveryMsMin)
+    throw new UsageError('--upload-every must be at least 100ms')
   return {
     folder,
     snapshotEveryMs,

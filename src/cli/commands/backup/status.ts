@@ -18,7 +18,7 @@ export const statusCommand = defineCommand({
       .argument('<folder>')
       .option(
         '--max-lag <duration>',
-        'fail if the backup is further behind than this: 1m',
+        'fail if the backup is further behind than this (e.g. 1m)',
         parseLongDurationMs,
       ),
   options: ({ maxLag }: { maxLag: number | undefined }, args) => {
@@ -37,8 +37,8 @@ export const statusCommand = defineCommand({
     })
     if (maxLagMs === undefined || (lagMs !== undefined && lagMs <= maxLagMs)) return
     const state =
-      reached === undefined ? 'has not begun' : `ends at ${formatLocalTime(reached.time)}`
-    const message = `the backup ${state}: does \`backup follow\` run, and does the cluster answer?`
+      reached === undefined ? 'has not started' : `ends at ${formatLocalTime(reached.time)}`
+    const message = `the backup ${state}: check that \`backup follow\` is running and can reach the cluster`
     throw new CommandError(message, { exitCode: 1 })
   },
 })

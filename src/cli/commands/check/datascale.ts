@@ -27,7 +27,7 @@ export async function runDatascale(ctx: CommandContext, options: DatascaleOption
   const hint = `etcdctl del --prefix ${prefix}`
   const connections = await setUpCheck(ctx, options, { clients, hint })
   const [first] = connections
-  if (first === undefined) throw new Error('a check has a client')
+  if (first === undefined) throw new Error('a check needs at least one client')
   const bytesBefore = await measureMemory(ctx, 'before')
   const workloadText = `${keyCount} key-value pairs, ${keyBytes + valueBytes} bytes per key-value`
   await ctx.write(

@@ -25,7 +25,7 @@ export async function runPerf(ctx: CommandContext, options: PerfOptions): Promis
   const hint = `'etcdctl del --prefix ${prefix}'`
   const connections = await setUpCheck(ctx, options, { clients, hint })
   const [first] = connections
-  if (first === undefined) throw new Error('a check has a client')
+  if (first === undefined) throw new Error('a check needs at least one client')
   const report = await runTimedLoad(ctx, options, (client) => {
     const connection = connections[client % connections.length] ?? first
     return putRandomKey(ctx, connection, { prefix, keyBytes, valueBytes })

@@ -47,9 +47,9 @@ export async function kubeadmFields(location: string, files: Files): Promise<Con
     files,
   )
   if (manifest !== undefined) return fieldsFromManifest(manifest, files)
-  if (stat === undefined) throw new UsageError(`${location} is not there`, 1)
+  if (stat === undefined) throw new UsageError(`${location} does not exist`, 1)
   const missingFiles = `no ca.crt with a client certificate beside it, no ${etcdManifest} and no ${apiServerManifest}`
-  throw new UsageError(`${location} has ${missingFiles}: is this a control plane of kubeadm?`, 1)
+  throw new UsageError(`${location} has ${missingFiles}: is this a kubeadm control plane node?`, 1)
 }
 
 const etcdManifest = 'etcd.yaml'

@@ -22,7 +22,7 @@ export interface OfflineFlags {
 }
 
 export const declareDataDirFlag = <Flags>(command: ArgsDeclaration<Flags>) =>
-  command.option('--data-dir <string>', 'directory of a stopped member', parseLocalPath, '')
+  command.option('--data-dir <string>', 'data directory of a stopped member', parseLocalPath, '')
 
 /** Throws etcdutl's error for the required flags whose values are empty. */
 export function checkRequiredFlags(flags: Readonly<Record<string, string>>): void {
@@ -54,7 +54,7 @@ export async function withStoppedMember<T>(
     )
   } catch (error) {
     if (!signal.aborted) throw error
-    throw new CommandError('interrupted, nothing has changed', { exitCode: 5, cause: error })
+    throw new CommandError('interrupted, nothing was changed', { exitCode: 5, cause: error })
   }
 }
 

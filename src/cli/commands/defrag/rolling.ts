@@ -55,7 +55,7 @@ const memberName = ({ member: { name, ID } }: MemberView): string => name || Big
 function checkHealthy(views: readonly MemberView[]): void {
   const unhealthy = views.find((view) => !isHealthy(view))
   if (unhealthy === undefined) return
-  const reason = unhealthy.problem ?? 'it knows of no leader'
+  const reason = unhealthy.problem ?? 'it has no leader'
   throw new Error(`member ${memberName(unhealthy)} is not healthy: ${reason}`)
 }
 
@@ -67,7 +67,7 @@ function pickNextMember(views: readonly MemberView[], pendingIds: ReadonlySet<st
   const remaining = views.filter(({ member }) => pendingIds.has(member.ID))
   const next = remaining.find((view) => !isLeader(view)) ?? remaining[0]
   if (next !== undefined) return next
-  throw new Error('the members have changed')
+  throw new Error('the cluster membership has changed')
 }
 
 /**
@@ -163,7 +163,7 @@ async function waitUntil(
     if (isMet(views)) return views
     if (ctx.clock.now() >= deadlineMs) {
       checkHealthy(views)
-      throw new Error(`after ${waitTimeoutMs / 1000}s it is still not true that ${condition}`)
+      throw new Error(`timed out after ${waitTimeoutMs / 1000}s waiting until ${condition}`)
     }
     await new Promise<void>((resolve) => ctx.clock.after(pollIntervalMs, resolve))
   }

@@ -39,8 +39,8 @@ export async function exportToFolder(
   const { folder, header } = options
   const { files } = ctx
   if (header.count > folderKeysMax) {
-    const message = `these are ${header.count} keys, and a folder has room for ${folderKeysMax}`
-    throw new CommandError(`${message}: export them into one file`, { exitCode: 1 })
+    const message = `there are ${header.count} keys, but --to-dir supports at most ${folderKeysMax}`
+    throw new CommandError(`${message}: export them to a single file`, { exitCode: 1 })
   }
   await requireReplaceableFolder(ctx, folder)
   const stagingDir = path.join(folder, stagingName)

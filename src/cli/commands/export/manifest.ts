@@ -68,14 +68,14 @@ export async function exportManifests(
   if (folder !== undefined) await ctx.write(`${selectedObjects.length} objects in ${folder}\n`)
   for (const { kind, name, isIncomplete } of selectedObjects) {
     if (isIncomplete)
-      problems.push(`${kind} ${name}: it has fields that this version does not know`)
+      problems.push(`${kind} ${name}: it has fields that this version does not recognize`)
   }
   if (problems.length === 0 && selectedObjects.length > 0) return
   for (const problem of problems) ctx.warn(`${problem}\n`)
   const countText = problems.length === 1 ? '1 object is' : `${problems.length} objects are`
   const missing = `${countText} missing or incomplete`
   const problem =
-    problems.length > 0 ? missing : `there are no objects of Kubernetes in ${source.name}`
+    problems.length > 0 ? missing : `there are no Kubernetes objects in ${source.name}`
   throw new CommandError(problem, { exitCode: 1 })
 }
 
@@ -124,13 +124,13 @@ function selectObjects(
   const omittedCount = candidates.length - selectedObjects.length
   if (omittedCount > 0) {
     const countText = omittedCount === 1 ? '1 object is' : `${omittedCount} objects are`
-    ctx.warn(`${countText} left out: Kubernetes creates them again from the others\n`)
+    ctx.warn(`${countText} omitted: Kubernetes recreates them from the other objects\n`)
   }
   const controlledObjects = selectedObjects.filter(
     ({ controllerUid }) => controllerUid !== undefined,
   )
   for (const { kind, name } of controlledObjects.slice(0, 10)) {
-    ctx.warn(`${kind} ${name} was created by a controller, which may have created it again\n`)
+    ctx.warn(`${kind} ${name} was created by a controller, which may already have recreated it\n`)
   }
   return selectedObjects.toSorted((a, b) => a.applyOrder - b.applyOrder || a.key.compare(b.key))
 }

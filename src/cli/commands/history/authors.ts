@@ -45,16 +45,17 @@ async function loadUserLookup(
   const path = from?.kind === 'path' ? from.path : undefined
   const { files } = ctx
   if (path === undefined || (await files.stat(`${path}/member`))?.isDirectory !== true) {
-    ctx.warn('only the log of a stopped member names users: use --from DIR\n')
+    ctx.warn('users are recorded only in the log of a stopped member: use --from DIR\n')
     return undefined
   }
   await using records = await openMemberRecords(path, { files })
   const { firstRevision, hasUsers, of } = await readAuthors(path, records, { files })
   if (firstRevision === undefined) ctx.warn(`the log in ${path} has no changes\n`)
-  else if (hasUsers) ctx.warn(`the log in ${path} names users from revision ${firstRevision} on\n`)
+  else if (hasUsers)
+    ctx.warn(`the log in ${path} records users from revision ${firstRevision} on\n`)
   else {
     const since = `from revision ${firstRevision} on`
-    ctx.warn(`the log in ${path}, ${since}, names no user: authentication was off\n`)
+    ctx.warn(`the log in ${path}, ${since}, records no users: authentication was disabled\n`)
   }
   return (revision) =>
     of(revision)

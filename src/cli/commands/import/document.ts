@@ -52,12 +52,12 @@ export class SyntaxProblem extends WrittenProblem {}
  */
 export function checkWellFormed(text: string, line: number): void {
   if (!/\p{Surrogate}/u.test(text)) return
-  throw new WrittenProblem(line, `${JSON.stringify(text)} has half a character, so it is not text`)
+  throw new WrittenProblem(line, `${JSON.stringify(text)} is not valid Unicode: unpaired surrogate`)
 }
 
-export const notAMappingMessage = 'it holds no names with values'
+export const notAMappingMessage = 'expected an object with names and values'
 export const duplicateNameMessage = (name: string): string =>
-  `the name ${JSON.stringify(name)} is there twice, but must be unique`
+  `the name ${JSON.stringify(name)} appears twice, but must be unique`
 
 /** A key and value to import, with the line of the input file that defines them. */
 export interface ImportEntry {
@@ -79,7 +79,7 @@ export function* flattenMapping(
     const { line } = value
     if (name === '') {
       const location = prefix === '' ? '' : ` below ${prefix.slice(0, -separator.length)}`
-      throw new WrittenProblem(line, `there is an empty name${location}`)
+      throw new WrittenProblem(line, `empty field name${location}`)
     }
     const key = prefix + name
     if (value.kind === 'names') yield* flattenMapping(value, separator, key + separator)

@@ -31,12 +31,12 @@ export async function parseEntries(
   text: string,
   { file, separator }: { file: string; separator: string },
 ): Promise<ImportEntry[]> {
-  if (text.trim() === '') throw new UsageError(`${file}: it is empty`, 1)
+  if (text.trim() === '') throw new UsageError(`${file}: the input is empty`, 1)
   // Classic Mac OS files end their lines with CR alone.
   const normalizedText = text.includes('\n') ? text : text.replaceAll('\r', '\n')
   try {
     if (/^\s*```/.test(normalizedText))
-      throw new WrittenProblem(1, 'the ``` of Markdown is no part of it')
+      throw new WrittenProblem(1, 'remove the Markdown code fence (```)')
     if (isEnvFile(normalizedText, file)) return parseEnvFile(normalizedText)
     if (isGetJsonOutput(normalizedText)) return parseGetJsonOutput(normalizedText)
     const root = await parseDocument(normalizedText)
@@ -51,7 +51,7 @@ export async function parseEntries(
 }
 
 const tooLargeMessage =
-  'it is over 4 MB, too large for nested names; write a line {"key":…,"value":…} for each'
+  'a nested document cannot exceed 4 MB; write one {"key":…,"value":…} line per key'
 
 /**
  * Parses `text` as JSON or YAML. JSON is almost a subset of YAML, but is tried first because it
@@ -95,14 +95,14 @@ function parseGetJsonOutput(text: string): ImportEntry[] {
   const decodeField = (kv: unknown, name: string): Buffer => {
     const base64: unknown = (kv as Record<string, unknown> | null)?.[name] ?? ''
     const bytes = typeof base64 === 'string' ? decodeBase64(base64) : undefined
-    if (bytes === undefined) throw new WrittenProblem(1, 'it is not an answer of `get -w json`')
+    if (bytes === undefined) throw new WrittenProblem(1, 'not valid output of `get -w json`')
     return bytes
   }
   let response: { kvs?: unknown[] }
   try {
     response = JSON.parse(text)
   } catch (error) {
-    throw new WrittenProblem(1, `the answer of \`get -w json\` is damaged: ${error}`)
+    throw new WrittenProblem(1, `the output of \`get -w json\` is corrupt: ${error}`)
   }
   const { kvs = [] } = response
   return kvs.map((kv) => ({
@@ -122,8 +122,11 @@ function parseConsulExport({ items, line }: ListNode): ImportEntry[] {
   return items.map((item) => {
     const [key, value] = [consulField(item, 'key'), consulField(item, 'value')]
     if (key === undefined || consulField(item, 'flags') === undefined) {
-      const hint = 'write a line {"key":…,"value":…} for each key instead'
-      throw new WrittenProblem(item.line, `only exports of Consul are taken as a list; ${hint}`)
+      const hint = 'write one {"key":…,"value":…} line per key instead'
+      throw new WrittenProblem(
+        item.line,
+        `only exports of Consul can be imported as a list; ${hint}`,
+      )
     }
     const bytes = value?.literal === 'null' ? Buffer.alloc(0) : value && decodeBase64(value.text)
     if (key.text !== '' && bytes)
@@ -169,7 +172,7 @@ function parseEnvFile(text: string): ImportEntry[] {
     if (lineText.trim() === '' || /^\s*#/.test(lineText)) continue
     const line = index + 1
     const [, name, rest = ''] = assignmentPattern.exec(lineText) ?? []
-    if (name === undefined) throw new WrittenProblem(line, 'it is not NAME=VALUE')
+    if (name === undefined) throw new WrittenProblem(line, 'expected NAME=VALUE')
     if (entries.has(name)) throw new WrittenProblem(line, duplicateNameMessage(name))
     // A quoted value, such as a certificate or a private key, may span many lines.
     const valueLines = [rest]
@@ -178,7 +181,7 @@ function parseEnvFile(text: string): ImportEntry[] {
       valueLines.push(lines[index] ?? '')
       if (/['"]/.test(lines[index] ?? '')) value = parseEnvValue(valueLines.join('\n'), line)
     }
-    if (value === undefined) throw new WrittenProblem(line, 'the quote does not end')
+    if (value === undefined) throw new WrittenProblem(line, 'missing closing quote')
     entries.set(name, { key: Buffer.from(name), value: Buffer.from(value), line })
   }
   return [...entries.values()]
@@ -201,7 +204,7 @@ function parseEnvValue(text: string, line: number): string | undefined {
   if (!/^\s*(#.*)?$/.test(trailingText)) {
     // This is ambiguous: a shell concatenates the two parts, while other programs keep the quotes
     // as part of the value.
-    const hint = 'put the whole value between quotes'
+    const hint = 'quote the entire value'
     throw new WrittenProblem(
       line,
       `there is ${trailingText.trim().slice(0, 20)} after the quote; ${hint}`,

@@ -134,7 +134,7 @@ async function rejectDuplicates(text: TextInput, suspects: ReadonlySet<string>):
       if (!suspects.has(name)) continue
       const firstLine = firstLineByKey.get(name)
       if (firstLine !== undefined) {
-        const problem = `${key} is there twice, first in line ${firstLine}`
+        const problem = `${key} appears twice, first on line ${firstLine}`
         throw new UsageError(`${text.name}, line ${line}: ${problem}`, 1)
       }
       firstLineByKey.set(name, line)

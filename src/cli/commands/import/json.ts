@@ -57,7 +57,7 @@ class JsonParser {
   parseValue(depth: number): DocumentNode {
     this.#consume(whitespacePattern)
     const line = this.#currentLine()
-    if (depth > depthMax) throw new WrittenProblem(line, `it nests over ${depthMax} levels deep`)
+    if (depth > depthMax) throw new WrittenProblem(line, `nesting exceeds ${depthMax} levels`)
     const nextChar = this.#text[this.#offset]
     if (nextChar === '{') return { kind: 'names', line, values: this.#parseObject(depth) }
     if (nextChar === '[') return { kind: 'list', line, items: this.#parseArray(depth) }
@@ -68,13 +68,13 @@ class JsonParser {
 
   expectEnd(): void {
     this.#consume(whitespacePattern)
-    if (this.#offset < this.#text.length) throw this.#syntaxError('the end')
+    if (this.#offset < this.#text.length) throw this.#syntaxError('the end of the input')
   }
 
   #parseObject(depth: number): Map<string, DocumentNode> {
     const values = new Map<string, DocumentNode>()
     for (const _item of this.#itemsUntil('}')) {
-      const name = this.#parseString('a name in quotes')
+      const name = this.#parseString('a quoted field name')
       if (values.has(name))
         throw new WrittenProblem(this.#currentLine(), duplicateNameMessage(name))
       this.#consume(whitespacePattern)

@@ -49,7 +49,7 @@ export function parseYaml(text: string): DocumentNode {
   })
   if (first === undefined) throw new WrittenProblem(1, notAMappingMessage)
   if (second !== undefined) {
-    const problem = 'a second document begins here; import each from a file of its own'
+    const problem = 'a second document starts here; put each document in its own file'
     throw new WrittenProblem(converter.lineOf(second), problem)
   }
   return converter.convert(first)
@@ -85,7 +85,7 @@ class YamlConverter {
     if (this.#aliasDepth > 0) this.#countExpansion(charactersPerNode, line)
     const { anchor } = node as { anchor?: string }
     if (anchor !== undefined && this.#aliasDepth === 0) this.#anchors.set(anchor, node)
-    if (this.#ancestors.has(node)) throw new WrittenProblem(line, 'it contains itself')
+    if (this.#ancestors.has(node)) throw new WrittenProblem(line, 'the node contains itself')
     if (yaml.isScalar(node)) return this.#convertScalar(node, { line, isFlow })
     this.#ancestors.add(node)
     const value = yaml.isMap(node)
@@ -97,7 +97,8 @@ class YamlConverter {
 
   #expandAlias({ source }: yaml.Alias, line: number): DocumentNode {
     const node = this.#anchors.get(source)
-    if (node === undefined) throw new WrittenProblem(line, `there is no &${source} above`)
+    if (node === undefined)
+      throw new WrittenProblem(line, `anchor &${source} is not defined before this alias`)
     this.#aliasDepth++
     const value = this.convert(node)
     this.#aliasDepth--
@@ -107,7 +108,7 @@ class YamlConverter {
   #countExpansion(characters: number, line: number): void {
     this.#expandedCharacters += characters
     if (this.#expandedCharacters <= expandedCharactersMax) return
-    throw new WrittenProblem(line, 'its aliases repeat more than 16 MB')
+    throw new WrittenProblem(line, 'aliases expand to more than 16 MB')
   }
 
   #convertList(node: yaml.Node, line: number): DocumentNode {
@@ -135,7 +136,7 @@ class YamlConverter {
       mergeSource.kind === 'list' ? mergeSource.items : [mergeSource],
     )) {
       if (item.kind !== 'names')
-        throw new WrittenProblem(item.line, 'what << merges must have names')
+        throw new WrittenProblem(item.line, 'the value of << must be a mapping')
       for (const [name, value] of item.values) if (!values.has(name)) values.set(name, value)
     }
     return { kind: 'names', line, values }
@@ -149,7 +150,7 @@ class YamlConverter {
     if (this.#aliasDepth > 0) this.#countExpansion(text.length, line)
     if (tag === coreTag('binary')) {
       const bytes = decodeBase64(text)
-      if (bytes === undefined) throw new WrittenProblem(line, 'it is not base64')
+      if (bytes === undefined) throw new WrittenProblem(line, 'the value is not base64')
       return { kind: 'text', line, text: bytes.toString('base64'), bytes }
     }
     this.#checkTag(node, line, textTags)

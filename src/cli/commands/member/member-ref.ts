@@ -48,7 +48,7 @@ export async function resolveMemberId(
   if (members.some(({ ID }) => ID === memberId)) return memberId
   const [match, ...otherMatches] = members.filter((member) => member.name === name)
   if (otherMatches.length > 0)
-    throw new UsageError(`several members are called ${name}: give an ID`, 1)
+    throw new UsageError(`several members are named ${name}; specify an ID`, 1)
   if (match !== undefined) return match.ID
   if (memberId !== '') return memberId
   throw invalidIdError(hexParseError(name, 'unsigned') ?? '')

@@ -49,7 +49,7 @@ export function quorumImpactOf(
   const voters = members.filter(isVoter)
   if ('add' in change) {
     if (change.isLearner)
-      return { text: 'A learner has no vote: the majority stays', losesQuorum: false }
+      return { text: 'A learner does not vote, so the quorum is unchanged', losesQuorum: false }
     const untilSuffix = ` until ${change.add} has started`
     return describeQuorum(
       { count: voters.length + 1, healthy: voters.filter(isHealthy).length },
@@ -58,7 +58,7 @@ export function quorumImpactOf(
   }
   const remainingVoters = voters.filter(({ member }) => member.ID !== change.removeId)
   if (remainingVoters.length === voters.length) {
-    return { text: 'It has no vote: the majority stays', losesQuorum: false }
+    return { text: 'This member does not vote, so the quorum is unchanged', losesQuorum: false }
   }
   return describeQuorum(
     { count: remainingVoters.length, healthy: remainingVoters.filter(isHealthy).length },

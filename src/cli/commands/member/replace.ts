@@ -36,7 +36,7 @@ export async function replaceMember(ctx: CommandContext, options: ReplaceOptions
   )
   // The current connection may lead to the old member, which stops responding once it is removed.
   const endpoints = otherMembers.flatMap(({ result }) => result?.endpoint ?? [])
-  if (endpoints.length === 0) throw nothingChangedError('no other member answers')
+  if (endpoints.length === 0) throw nothingChangedError('no other member responds')
   const connection = await ctx.connect({ endpoints })
   const name = oldMember.name || BigInt(oldMember.ID).toString(16)
   const budget = ctx.commandBudget()
@@ -46,7 +46,7 @@ export async function replaceMember(ctx: CommandContext, options: ReplaceOptions
     const args = ['member', 'add', name, '--learner', '--peer-urls', peerUrls]
     const addCommand = formatSuggestedCommand(args, ctx, { endpoints })
     ctx.warn(
-      `The old member is gone, and the new one was not added. This does the rest:\n  ${addCommand}\n`,
+      `The old member was removed, but the new one was not added. To add it, run:\n  ${addCommand}\n`,
     )
     throw error
   })
@@ -62,8 +62,8 @@ export async function replaceMember(ctx: CommandContext, options: ReplaceOptions
       serverStartArgs(oldMember, { name, peerUrlList, cluster }),
     )
     const promoteCommand = formatSuggestedCommand(['member', 'promote', id], ctx, { endpoints })
-    ctx.warn(`Start it where it has no data yet, with certificates if the others have them:\n`)
-    ctx.warn(`  ${startCommand}\nGive it a vote when it has caught up:\n  ${promoteCommand}\n`)
+    ctx.warn(`Start the new member with an empty data directory (add TLS flags if needed):\n`)
+    ctx.warn(`  ${startCommand}\nPromote it once it has caught up:\n  ${promoteCommand}\n`)
   }
 }
 
@@ -79,7 +79,7 @@ function checkCanAddLearner(otherMembers: readonly Member[], peerUrlList: readon
   if (learner !== undefined) {
     const name = learner.name || BigInt(learner.ID).toString(16)
     throw nothingChangedError(
-      `${name} is still a learner, and there may be only one at a time; promote it first`,
+      `${name} is still a learner, and only one is allowed at a time; promote it first`,
     )
   }
   for (const { name, peerURLs } of otherMembers) {

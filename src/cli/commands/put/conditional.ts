@@ -55,7 +55,7 @@ export async function conditionalPut(
   const state =
     currentKv === undefined
       ? 'does not exist'
-      : `was changed last at revision ${currentKv.mod_revision}`
+      : `was last modified at revision ${currentKv.mod_revision}`
   throw new CommandError(`nothing written: ${goQuote(key)} ${state}`, { exitCode: 7 })
 }
 

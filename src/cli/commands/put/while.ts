@@ -28,7 +28,7 @@ export async function putWhile(ctx: CommandContext, options: PutWhileOptions): P
     isNew: true,
     call: budget(),
     onChange: (exists) =>
-      ctx.warn(exists ? `${name} was restored\n` : `${name} is gone; it will be written again\n`),
+      ctx.warn(exists ? `${name} was restored\n` : `${name} was deleted; writing it again\n`),
   })
   try {
     await runInForeground(ctx, command, ctx.env)

@@ -70,7 +70,7 @@ const isEmptyValue = (value: unknown): boolean =>
 function unknownSecurityKeyError(path: readonly string[]): UsageError {
   const key = path.join('.')
   return new UsageError(
-    `${key} in the configuration file is not a setting, so it guards nothing`,
+    `${key} in the configuration file is not a known TLS setting and would not be enforced`,
     1,
   )
 }
@@ -114,5 +114,5 @@ const quoteListItem = (text: string): string =>
  */
 function scalarText(name: string, value: unknown): string {
   if (typeof value !== 'object' || value === null) return String(value ?? '')
-  throw new UsageError(`invalid ${name} in the configuration file: not a text`, 1)
+  throw new UsageError(`invalid ${name} in the configuration file: not a string`, 1)
 }

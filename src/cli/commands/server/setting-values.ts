@@ -85,8 +85,8 @@ export function parseSettingValue(text: string, context: ParseContext): unknown 
 function parseBareText(text: string): string {
   const [strayChar] = /^[\s"'\ufeff]|[\s"'\ufeff]$/.exec(text) ?? []
   if (strayChar === undefined) return text
-  const description = /["']/.test(strayChar) ? 'a quotation mark' : 'a blank'
-  throw new ValueError(`${description} at its end would be part of it`)
+  const description = /["']/.test(strayChar) ? 'a quotation mark' : 'whitespace'
+  throw new ValueError(`${description} at its start or end would become part of the value`)
 }
 
 /** Splits a comma-separated list of names or URLs, trimming each item and dropping empty ones. */
@@ -144,7 +144,7 @@ const jwtOptionNames = ['sign-method', 'priv-key', 'pub-key', 'ttl']
 export function parseAuthToken(text: string): TokenConfig {
   const [kind, ...optionTexts] = text.split(',')
   const options = new Map(optionTexts.map(parseOption))
-  if (options.size < optionTexts.length) throw new ValueError('an option is given twice')
+  if (options.size < optionTexts.length) throw new ValueError('an option is specified twice')
   if (kind === 'simple') return { kind }
   if (kind !== 'jwt') throw new ValueError('the kind must be simple or jwt')
   const unknown = [...options.keys()].find((name) => !jwtOptionNames.includes(name))

@@ -46,7 +46,7 @@ export const unsupportedSettings: readonly UnsupportedSetting[] = [
     },
     'max-wals',
   ]),
-  ...ignoredGroup('the database is in memory and is written whole', [
+  ...ignoredGroup('the database is held in memory and written in full', [
     'backend-batch-interval',
     'backend-batch-limit',
     'backend-bbolt-freelist-type',
@@ -55,7 +55,7 @@ export const unsupportedSettings: readonly UnsupportedSetting[] = [
     { ...formerlyExperimental('txn-mode-write-with-shared-buffer'), isSwitch: true },
     { ...formerlyExperimental('stop-grpc-service-on-defrag'), isSwitch: true },
   ]),
-  ...ignoredGroup('ports are never shared, and a free port can be used again at once', [
+  ...ignoredGroup('ports are never shared, and a released port can be reused immediately', [
     { ...withConfigKey('socket-reuse-port', 'socket-options.reuse-port'), isSwitch: true },
     { ...withConfigKey('socket-reuse-address', 'socket-options.reuse-address'), isSwitch: true },
   ]),
@@ -63,9 +63,13 @@ export const unsupportedSettings: readonly UnsupportedSetting[] = [
     'raft-read-timeout',
     'raft-write-timeout',
   ]),
-  ...ignoredGroup('a first election does not wait', [booleanFlag('initial-election-tick-advance')]),
-  ...ignoredGroup('a downgrade is checked at once', [formerlyExperimental('downgrade-check-time')]),
-  ...ignoredGroup('a compaction has no pauses to set', [
+  ...ignoredGroup('the first election is not delayed', [
+    booleanFlag('initial-election-tick-advance'),
+  ]),
+  ...ignoredGroup('a downgrade is checked immediately', [
+    formerlyExperimental('downgrade-check-time'),
+  ]),
+  ...ignoredGroup('compaction has no configurable pauses', [
     formerlyExperimental('compaction-batch-limit'),
     formerlyExperimental('compaction-sleep-interval'),
   ]),
@@ -79,7 +83,7 @@ export const unsupportedSettings: readonly UnsupportedSetting[] = [
       keys: ['client-transport-security.skip-client-san-verification'],
     },
   ]),
-  ...ignoredGroup('it is about the runtime of Go', [booleanFlag('enable-pprof')]),
+  ...ignoredGroup('it applies only to the Go runtime', [booleanFlag('enable-pprof')]),
   ...ignoredGroup('no traces are sent', [
     {
       ...formerlyExperimental('enable-distributed-tracing'),
@@ -90,7 +94,7 @@ export const unsupportedSettings: readonly UnsupportedSetting[] = [
       return formerlyExperimental(`distributed-tracing-${name}`)
     }),
   ]),
-  ...ignoredGroup('there is one log for all parts', [
+  ...ignoredGroup('all components share one log', [
     { flag: 'logger', silentValues: ['zap'] },
     'log-package-levels',
     booleanFlag('debug'),
@@ -108,7 +112,7 @@ export const unsupportedSettings: readonly UnsupportedSetting[] = [
     },
     withConfigKey('discovery-token', 'discovery-config.token'),
   ]),
-  ...ignoredGroup('it means nothing without discovery', [
+  ...ignoredGroup('it applies only to discovery', [
     discoveryFlag('dial-timeout', 'dial-timeout'),
     discoveryFlag('request-timeout', 'request-timeout'),
     discoveryFlag('keepalive-time', 'keepalive-time'),
@@ -133,14 +137,14 @@ export const unsupportedSettings: readonly UnsupportedSetting[] = [
   ...rejectedGroup('this server has no proxy for clients', [
     { flag: 'proxy', allowedValues: ['off', 'false'] },
   ]),
-  ...ignoredGroup('there is no proxy to set', [
+  ...ignoredGroup('there is no proxy to configure', [
     'proxy-failure-wait',
     'proxy-refresh-interval',
     'proxy-dial-timeout',
     'proxy-write-timeout',
     'proxy-read-timeout',
   ]),
-  ...ignoredGroup('this server does not have the API of etcd 2', [
+  ...ignoredGroup('this server does not implement the etcd v2 API', [
     { ...booleanFlag('enable-v2'), silentValues: ['false'] },
     {
       flag: 'v2-deprecation',
@@ -149,10 +153,10 @@ export const unsupportedSettings: readonly UnsupportedSetting[] = [
         'The default value is enforced, ignoring user input.',
     },
   ]),
-  ...rejectedGroup('clients of the API of etcd 2 would find no keys', [
+  ...rejectedGroup('clients of the etcd v2 API would find no keys', [
     { flag: 'experimental-enable-v2v3', former: ['enable-v2v3'] },
   ]),
-  ...ignoredGroup('only a program in Go can set it', [
+  ...ignoredGroup('only a Go program can set it', [
     configKeyOnly('grpc-additional-server-options'),
   ]),
   ...ignoredGroup(

@@ -28,10 +28,15 @@ export const restoreCommand = defineCommand({
   declareArgs: (command) =>
     command
       .argument('<filename>')
-      .option('--data-dir <string>', 'directory to make; default: NAME.etcd', parseLocalPath, '')
+      .option(
+        '--data-dir <string>',
+        'data directory to create; default: NAME.etcd',
+        parseLocalPath,
+        '',
+      )
       .option(
         '--wal-dir <string>',
-        'directory for the log; default: member/wal in --data-dir',
+        'WAL directory; default: member/wal in --data-dir',
         parseLocalPath,
         '',
       )
@@ -53,11 +58,11 @@ export const restoreCommand = defineCommand({
       )
       .option(
         '--skip-hash-check',
-        'for a file copied from a data directory, without a digest',
+        'skip the hash check, for a file copied from a data directory',
         false,
       )
-      .option('--bump-revision <uint>', 'how much to raise the revision by', parseUint64, 0n)
-      .option('--mark-compacted', 'mark all revisions up to the raised one as compacted', false)
+      .option('--bump-revision <uint>', 'amount to add to the latest revision', parseUint64, 0n)
+      .option('--mark-compacted', 'mark all revisions up to the bumped one as compacted', false)
       .option(
         '--initial-memory-map-size <uint>',
         'accepted and ignored',
@@ -143,7 +148,7 @@ async function withSnapshotFile<T>(
   if (backupSpec === undefined) return withObjectKeptOpen(ctx, file, work)
   const tempFile = `${target}.snapshot`
   if (await ctx.files.exists(tempFile))
-    throw new CommandError(`${tempFile} exists`, { exitCode: 1 })
+    throw new CommandError(`${tempFile} already exists`, { exitCode: 1 })
   try {
     await saveSourceAsSnapshot(tempFile, backupSpec, ctx)
     return await work(tempFile)

@@ -34,7 +34,7 @@ export const saveCommand = defineCommand({
       .argument('<filename>')
       .option(
         '--from <source>',
-        'of a backup (FOLDER@14:05), a stopped member, a file',
+        'read from a backup (FOLDER@14:05), a stopped member or a file',
         parseSourceFlag,
       ),
   options: ({ from }: { from: SourceSpec | undefined }, args) => saveOptions(args, from),
@@ -82,10 +82,12 @@ async function checkTargetPath({ files }: CommandContext, file: string): Promise
     const reason = `rename ${file}.part ${file}: file exists`
     const error = saveError(`could not rename ${file}.part to ${file} (${reason})`)
     const name = path.join(file, 'snapshot.db')
-    throw Object.assign(error, { hint: `${file} is a folder; name the file in it: ${name}` })
+    throw Object.assign(error, {
+      hint: `${file} is a folder; specify a file name, such as ${name}`,
+    })
   }
-  const hint = `to write into it: snapshot save - > ${file}`
-  throw saveError(`${file} is no file, and one would take its place; ${hint}`)
+  const hint = `to write to it, use: snapshot save - > ${file}`
+  throw saveError(`${file} is not a regular file and would be replaced; ${hint}`)
 }
 
 /** The file name that means standard output. */

@@ -32,7 +32,7 @@ export async function withUpload<T>(
   // credentials cannot list, so they skip this check.
   const children = await bucket.list(`${name}/`).catch(ignoreAccessDenied)
   if (children.length > 0) {
-    const problem = `${bucket.name}/${name} is a folder, with ${children[0]?.name} in it`
+    const problem = `${bucket.name}/${name} is a folder that contains ${children[0]?.name}`
     throw new CommandError(`${problem}: choose another name`, { exitCode: 1 })
   }
   const upload = bucket.upload(name)

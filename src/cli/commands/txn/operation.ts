@@ -127,7 +127,7 @@ function findOperationKind(commandName: string): OperationKind | undefined {
  */
 const typographicQuotePattern = /[\u2018-\u201f\u00ab\u00bb\u2039\u203a]/u
 
-const typographicQuotesWarning = 'typographic quotes do not quote; use "'
+const typographicQuotesWarning = 'typographic quotes are treated as text; use "'
 
 const quotedTextPattern = /"(?:[^"\\]|\\.)*"|`[^`]*`/gsu
 
@@ -140,7 +140,7 @@ export function compareWarning(line: string): string | undefined {
   if (value === undefined)
     return typographicQuotePattern.test(line) ? typographicQuotesWarning : undefined
   const rest = line.slice(value.index + value[0].length).trim()
-  return rest === '' ? undefined : `a line has one comparison; this is ignored: ${rest}`
+  return rest === '' ? undefined : `only one comparison is allowed per line; ignoring: ${rest}`
 }
 
 /**
@@ -148,11 +148,11 @@ export function compareWarning(line: string): string | undefined {
  * `args` are its positional arguments.
  */
 export function operationWarning(line: string, args: readonly string[]): string | undefined {
-  if (/["']/.test(stripTokens(line))) return 'a quote is not closed, and is ignored'
+  if (/["']/.test(stripTokens(line))) return 'ignoring an unclosed quote'
   if (typographicQuotePattern.test(line.replace(quotedTextPattern, '')))
     return typographicQuotesWarning
   const extraArgs = /^\s*put\b/.test(line) ? args.slice(2) : []
   return extraArgs.length === 0
     ? undefined
-    : `put takes one value; this is ignored: ${extraArgs.join(' ')}`
+    : `put takes one value; ignoring: ${extraArgs.join(' ')}`
 }

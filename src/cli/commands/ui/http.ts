@@ -92,11 +92,11 @@ export async function serveWebUi(
     checkHostAndOrigin(request)
     if (request.method === 'GET') return sendPage(response, page, pathname)
     const [, kind, name = ''] = /^\/(ask|stream)\/(\w+)$/.exec(pathname) ?? []
-    if (kind !== 'ask' && kind !== 'stream') throw new Refusal(404, 'there is no such page')
-    if (request.method !== 'POST') throw new Refusal(405, 'questions are asked with POST')
+    if (kind !== 'ask' && kind !== 'stream') throw new Refusal(404, 'page not found')
+    if (request.method !== 'POST') throw new Refusal(405, 'method not allowed; use POST')
     checkToken(request, token)
     if (inFlight[kind] >= inFlightMax[kind]) {
-      throw new Refusal(503, 'too many open pages: close some of them')
+      throw new Refusal(503, 'too many open tabs; close some of them')
     }
     inFlight[kind]++
     try {
@@ -198,7 +198,7 @@ const waitForDrain = (response: ServerResponse): Promise<void> =>
 /** Looks up a method by name. Each method validates its own parameters. */
 function findMethod<T>(methods: object, name: string): T {
   const method: unknown = Object.hasOwn(methods, name) ? Reflect.get(methods, name) : undefined
-  if (method === undefined) throw new Refusal(404, `there is no question ${name}`)
+  if (method === undefined) throw new Refusal(404, `unknown method ${name}`)
   return method as T
 }
 
@@ -206,7 +206,9 @@ function listen(server: Server, port: number): Promise<void> {
   return new Promise((resolve, reject) => {
     server.once('error', (error: NodeJS.ErrnoException) => {
       const isPortInUse = error.code === 'EADDRINUSE'
-      const problem = isPortInUse ? `port ${port} is taken: choose another --port` : error.message
+      const problem = isPortInUse
+        ? `port ${port} is already in use; choose another --port`
+        : error.message
       reject(new CommandError(problem, { exitCode: 1, cause: error }))
     })
     server.listen(port, '127.0.0.1', resolve)
@@ -217,17 +219,19 @@ function listen(server: Server, port: number): Promise<void> {
 const loopbackHostPattern = /^(127\.0\.0\.1|localhost|\[::1\])(:\d{1,5})?$/
 
 function checkHostAndOrigin({ headers: { host = '', origin } }: IncomingMessage): void {
-  if (!loopbackHostPattern.test(host)) throw new Refusal(403, 'this page is only for this machine')
+  if (!loopbackHostPattern.test(host))
+    throw new Refusal(403, 'the web UI is available only on localhost')
   if (origin === undefined) return
   const [, originHost = ''] = /^http:\/\/(.*)$/.exec(origin) ?? []
-  if (!loopbackHostPattern.test(originHost)) throw new Refusal(403, 'another site may not ask this')
+  if (!loopbackHostPattern.test(originHost))
+    throw new Refusal(403, 'cross-origin requests are not allowed')
 }
 
 function checkToken({ headers: requestHeaders }: IncomingMessage, token: string): void {
   const actual = Buffer.from(String(requestHeaders['x-tsctl-token'] ?? ''))
   const expected = Buffer.from(token)
   if (actual.length === expected.length && timingSafeEqual(actual, expected)) return
-  throw new Refusal(401, 'open the address that `tsctl ui` has printed')
+  throw new Refusal(401, 'invalid token; open the URL that `tsctl ui` printed')
 }
 
 function sendPage(response: ServerResponse, page: WebAssets, pathname: string): void {
@@ -236,7 +240,7 @@ function sendPage(response: ServerResponse, page: WebAssets, pathname: string): 
     '/page.js': ['text/javascript', page.script],
   }
   const file = Object.hasOwn(files, pathname) ? files[pathname] : undefined
-  if (file === undefined) throw new Refusal(404, 'there is no such page')
+  if (file === undefined) throw new Refusal(404, 'page not found')
   const type = { 'content-type': `${file[0]}; charset=utf-8` }
   response.writeHead(200, { ...headers, ...type }).end(file[1])
 }
@@ -246,7 +250,7 @@ async function readJsonBody(request: IncomingMessage): Promise<unknown> {
   let sizeBytes = 0
   for await (const chunk of request) {
     sizeBytes += chunk.length
-    if (sizeBytes > requestBytesMax) throw new Refusal(413, 'this is more than a key may hold')
+    if (sizeBytes > requestBytesMax) throw new Refusal(413, 'the request is too large')
     chunks.push(chunk)
   }
   try {
@@ -255,5 +259,5 @@ async function readJsonBody(request: IncomingMessage): Promise<unknown> {
   } catch {
     // The error is thrown below.
   }
-  throw new Refusal(400, 'the question is not a JSON object')
+  throw new Refusal(400, 'the request body is not a JSON object')
 }

@@ -114,7 +114,7 @@ export function summarizeHealth(
   const revision = Math.max(0, ...revisions)
   const hasQuorum = !text.includes('no majority')
   return {
-    verdict: timedOutNames.length > 0 ? `no answer yet from ${timedOutNames.join(', ')}` : text,
+    verdict: timedOutNames.length > 0 ? `no response yet from ${timedOutNames.join(', ')}` : text,
     state: timedOutNames.length > 0 ? 'worse' : isHealthy ? 'good' : hasQuorum ? 'worse' : 'bad',
     revision: revision === 0 ? null : revision,
     members: rows.map(toUiMember),

@@ -75,7 +75,7 @@ export async function* resumableWatch(
   }
   if (timeoutController.signal.aborted && count !== undefined) {
     const eventNoun = only === undefined ? 'changes' : only === 'put' ? 'puts' : 'deletions'
-    throw new CommandError(`only ${count - remainingCount} of ${count} ${eventNoun} came`, {
+    throw new CommandError(`only ${count - remainingCount} of ${count} ${eventNoun} arrived`, {
       exitCode: 7,
     })
   }
@@ -135,7 +135,7 @@ async function* watchSteps(
       const problem = `${resumeFailure.reason}; with --initial the watch continues anyway`
       throw new CommandError(problem, { exitCode: 1 })
     }
-    ctx.warn(`${resumeFailure.reason}: deletions since are not known\n`)
+    ctx.warn(`${resumeFailure.reason}: deletions since then may be missed\n`)
     const since = resumeFailure.isRestored ? 0n : position.revision
     position = { revision: 0n, extraEvents: 0, list: { since, after: undefined } }
   }
@@ -257,8 +257,8 @@ async function* listExistingKeys(
     // After a restore, the cluster may be behind the checkpoint's revision.
     const isBehind = code === 'futureRevision'
     if (after === undefined || !(isBehind || code === 'compacted')) throw error
-    const reason = isBehind ? 'does not exist any more' : 'was compacted'
-    ctx.warn(`revision ${listingRevision} ${reason}: starts again with all existing keys\n`)
+    const reason = isBehind ? 'no longer exists' : 'was compacted'
+    ctx.warn(`revision ${listingRevision} ${reason}: restarting with all existing keys\n`)
     const list = { since: isBehind ? 0n : since, after: undefined }
     return yield* listExistingKeys(ctx, params, { revision: 0n, extraEvents: 0, list })
   }

@@ -51,21 +51,18 @@ export const declareWatchFlags = (command: ArgsDeclaration) =>
     .option('-i, --interactive', 'read watches from standard input', false)
     .option('--prefix', 'watch all keys that begin with the key', false)
     .option('--rev <revision>', 'start at this revision instead of now', parseInt64, 0n)
-    .option('--prev-kv', 'also print the previous pair', false)
-    .option('--progress-notify', 'ask the server to report its progress from time to time', false)
+    .option('--prev-kv', 'also print the previous key and value', false)
+    .option('--progress-notify', 'request periodic progress notifications from the server', false)
     .option('--decode', decodeHelp, false)
     .option(...encryptionConfigFlag)
     .option('--time', 'print the time of each change')
     .option('--initial', 'start with the existing keys, each as a put', false)
-    .option(
-      '--state <file>',
-      'store the last revision in this file, and continue after it next time',
-    )
+    .option('--state <file>', 'save the last revision to this file and resume from it next time')
     .option('--only <event>', 'print only this event type: put or delete', parseEventType)
-    .option('--count <events>', 'end after this many events', parseSafeInt)
+    .option('--count <events>', 'exit after this many events', parseSafeInt)
     .option(
       '--timeout <duration>',
-      'end after this time; with --count: exit code 7',
+      'exit after this time; exit code 7 if --count was not reached',
       parseShortDurationMs,
     )
 

@@ -24,15 +24,15 @@ export interface ContextsDocument {
 }
 
 const yamlErrorMessages: Readonly<Record<string, string>> = {
-  BAD_ALIAS: 'an alias (*) without its anchor (&); put quotes around a text that begins with *',
+  BAD_ALIAS: 'an alias (*) without its anchor (&); quote a value that begins with *',
   BAD_INDENT: 'the indentation does not match the lines above',
-  BAD_SCALAR_START: 'a text that begins with this character needs quotes',
-  BLOCK_AS_IMPLICIT_KEY: 'a text with ": " in it needs quotes',
+  BAD_SCALAR_START: 'a value that begins with this character must be quoted',
+  BLOCK_AS_IMPLICIT_KEY: 'a value that contains ": " must be quoted',
   DUPLICATE_KEY: 'this key appears twice',
   MISSING_CHAR: 'a quote, bracket or colon is missing here',
   MULTILINE_IMPLICIT_KEY: 'a colon is missing after a key',
   TAB_AS_INDENT: 'indent with spaces, not with tabs',
-  TAG_RESOLVE_FAILED: 'put quotes around a text that begins with !',
+  TAG_RESOLVE_FAILED: 'quote a value that begins with !',
 }
 
 /** Creates an error that points to a line of the contexts file. */
@@ -50,7 +50,7 @@ export function parseContextsDocument(text: string, file: string): ContextsDocum
   const lineAt = (offset: number): number => lineCounter.linePos(offset).line
   const [firstError] = [...yaml.errors, ...yaml.warnings]
   if (firstError !== undefined) {
-    const message = yamlErrorMessages[firstError.code] ?? 'this is not YAML'
+    const message = yamlErrorMessages[firstError.code] ?? 'invalid YAML'
     throw configError(file, lineAt(firstError.pos[0]), message)
   }
   const lineOf = (keys: readonly string[]): number => {
@@ -86,7 +86,7 @@ function resolveContent(
     return yaml.toJS()
   } catch {
     // The aliases expand excessively, or merge something that is not a mapping.
-    throw new UsageError(`${file}: its aliases (*) cannot be followed`, 1)
+    throw new UsageError(`${file}: cannot resolve its aliases (*)`, 1)
   }
 }
 

@@ -111,7 +111,7 @@ export async function updateContextsFile(
   edit: ContextEdit,
 ): Promise<void> {
   if (file === undefined) {
-    throw new UsageError('no place for contexts: neither HOME nor XDG_CONFIG_HOME is set', 1)
+    throw new UsageError('cannot save contexts: neither HOME nor XDG_CONFIG_HOME is set', 1)
   }
   const text = applyContextEdit(await readContextsText(file), edit, file)
   try {

@@ -171,7 +171,7 @@ class ContextParser {
     for (const [field, value] of Object.entries(fields)) {
       const normalizedName = normalizeFieldName(field)
       if (knownFields.has(normalizedName) && byName.has(normalizedName))
-        throw this.#fieldError(field, 'this appears twice')
+        throw this.#fieldError(field, 'this field appears twice')
       byName.set(normalizedName, { field, value })
     }
     const read = <T>(name: string, parseValue: (value: unknown) => T): T | undefined => {
@@ -246,7 +246,7 @@ class ContextParser {
 
 function parseString(value: unknown): string {
   if (typeof value === 'string') return value
-  throw new ValueError('it must be a single text')
+  throw new ValueError('must be a single value')
 }
 
 function parseStringList(value: unknown): readonly string[] {
@@ -260,7 +260,7 @@ function parseBooleanField(value: unknown): boolean {
   try {
     return parseBool(parseString(value))
   } catch {
-    throw new ValueError('it must be true or false')
+    throw new ValueError('must be true or false')
   }
 }
 

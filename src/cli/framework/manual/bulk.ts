@@ -1,104 +1,105 @@
 // This module holds the manual pages of the bulk commands, which export, import, copy and roll back
 // many keys.
 export const bulkPages = `# export
-Prints the keys at and below PREFIX with their values, for a file: from the cluster, or with --from
-out of a backup or an older revision. Values that are not text are base64, in fields whose names say
-so. The last line shows that the file is complete. Other commands read the file with --from, like a
-backup.
+Prints the keys at and under PREFIX with their values, from the cluster or, with --from, from a
+backup or an older revision. Binary values are base64-encoded, in fields named accordingly. The last
+line marks the export as complete. Other commands can read the file with --from, like a backup.
 
-With --to-dir each key gets a file of its own, in a folder that \`import\` reads again, for up to
-100,000 keys. docs/formats.md describes the names of the files.
+With --to-dir, it writes one file per key, for up to 100,000 keys, into a directory that \`import\`
+can read. docs/formats.md describes the file names.
 
-With --manifest it writes objects of Kubernetes for \`kubectl apply\`: one, those of a kind, or a
-namespace, without what the server and controllers write. It names objects that it cannot read, and
-the exit code is then 1.
+With --manifest, it writes Kubernetes objects for \`kubectl apply\`: a single object, all objects of
+a kind, or a namespace, without what the server and controllers generate. Objects that cannot be
+read are listed, and the exit code is then 1.
 
-With --format env keys become variables, as \`env\` has them.
-- everything below app
+With --format env, keys become environment variables, named as for \`env\`.
+- export everything under app
 < tsctl put app/name shop
 < tsctl put app/port 80
 $ tsctl export app
-- into a file that git can compare
+- export as YAML for version control
 $ tsctl export app --format yaml > app.yaml
-- a file for each key: change them and load them again
+- export one file per key, edit a file, and import the result
 $ tsctl export app --to-dir conf
 $ echo 8080 > conf/port
 $ tsctl import conf
-- for a shell, or a program that reads a file \`.env\`
+- export for a shell or a \`.env\` file
 $ tsctl export app --format env
-- a namespace of Kubernetes, out of a backup and back into the cluster
+- restore a Kubernetes namespace from a snapshot
 $ tsctl export --manifest --namespace shop --from backup.db | kubectl apply -f -
-! there is no such cluster
+! needs another cluster
 
 # env
-Runs a command with the keys at and below PREFIX as its environment variables: below \`app\`, the
-key \`app/db/host\` is DB_HOST. They are read once, before the command starts, and win over
-variables of the same name.
+Runs a command with the keys at and under PREFIX as environment variables. With the prefix \`app\`,
+the key \`app/db/host\` becomes DB_HOST. The keys are read once, before the command starts, and
+override existing variables of the same name.
 
-The command does not start when two keys would be the same variable, when a value is no text, or
-when a key would be PATH, NODE_OPTIONS, BASH_ENV, LD_… or DYLD_…: these decide what code runs.
-- a program that is configured by variables
+The command is not started if two keys map to the same variable, if a value is not text, or if a key
+maps to PATH, NODE_OPTIONS, BASH_ENV, LD_… or DYLD_…, because these control which code runs.
+- run a program that is configured through its environment
 < tsctl put app/db/host db1
 $ tsctl env app -- sh -c 'echo $DB_HOST'
-- with the settings of yesterday
+- use the settings from a snapshot
 $ tsctl env app --from backup.db -- sh -c 'echo $DB_HOST'
-! there is no such backup
-* The command has our input and gets our signals, and its exit code is that of tsctl. Exit code 1
-when it did not start because of a key, or when there is none.
+! needs a snapshot file
+* The command inherits standard input and receives signals, and tsctl exits with its exit code. The
+exit code is 1 if a key prevents the command from starting, or if there are no keys.
 
 # import
-Writes the keys of a file, or of standard input for \`-\`: what \`export\` wrote, an object of JSON
-or YAML, whose nested names become levels, a \`.env\` file, what \`consul kv export\` wrote, or what
-\`get\` printed with -w json or -w jsonl: a line {"key":…,"value":…} for each key. Values stay as
-they are written: 1.10 is stored as 1.10. An export that is not complete changes nothing.
+Writes the keys from a file, or from standard input if the file is \`-\`. It accepts the output of
+\`export\`, a JSON or YAML object (nested names become path segments), a \`.env\` file, the output
+of \`consul kv export\`, and the output of \`get\` with -w json or -w jsonl (one {"key":…,"value":…}
+line per key). Values are stored exactly as written, so 1.10 stays 1.10. An incomplete export
+changes nothing.
 
-A key that somebody else changes meanwhile stays as it is. After an interruption, the same command
-does the rest.
-- settings that are in a file anyway
+Keys that are modified concurrently are skipped. After an interruption, run the same command again
+to finish.
+- import an existing settings file
 < echo '{"db":{"host":"a","port":5432}}' > settings.json
 $ tsctl import settings.json --to-prefix shop
 $ tsctl get shop --prefix
-- what would change
+- preview the changes
 < tsctl export shop > shop.jsonl
 < tsctl del shop/db/port
 $ tsctl import shop.jsonl --dry-run
-* Exit codes as for \`rollback\`. \`--prune\` takes only files of \`export\`.
+* The exit codes are the same as for \`rollback\`. \`--prune\` accepts only files written by
+\`export\`.
 
 # rollback
-Puts back what was changed or deleted: with --from as it was at a revision, in a backup or in
-another cluster; with --changes by taking back what some revisions did. Keys that are newer stay,
-unless --prune deletes them.
+Restores changed or deleted keys. --from restores their state at a revision, in a backup or in
+another cluster. --changes undoes the given revisions. Newer keys are kept unless --prune is set.
 
-A key that somebody else changes meanwhile stays as it is. After an interruption, the same command
-does the rest.
-- take back a deletion, whose revision \`history\` shows
+Keys that are modified concurrently are skipped. After an interruption, run the same command again
+to finish.
+- undo a deletion, using the revision that \`history\` shows
 < tsctl txn --then "put app/a 1" --then "put app/b 2"
 < tsctl del app/ --prefix
 $ tsctl rollback --changes 3
-- a single key out of a backup
+- restore a single key from a snapshot
 < tsctl snapshot save backup.db
 < tsctl put app/a wrong
 $ tsctl rollback app/a --from backup.db
-- look first
+- preview the changes
 < tsctl put app/b 3
 $ tsctl rollback app --from backup.db --dry-run --diff
-* A change that deletes keys needs --yes in a script; without it, exit code 7 and nothing written.
-* Exit code 7 also when somebody else changed keys meanwhile; they are listed.
+* In a script, a change that deletes keys needs --yes. Without it, nothing is written and the exit
+code is 7.
+* The exit code is also 7 if keys were modified concurrently; those keys are listed.
 
 # copy
-Copies a key and everything below it to another prefix, or with --to into another cluster. With
---prune it also deletes what the source does not have.
+Copies a key and everything under it to another prefix or, with --to, to another cluster. With
+--prune, it also deletes destination keys that are not in the source.
 
-A key that somebody else changes meanwhile stays as it is. After an interruption, the same command
-does the rest.
+Keys that are modified concurrently are skipped. After an interruption, run the same command again
+to finish.
 - keep a copy before a change
 < tsctl put app/a 1
 $ tsctl copy app old/app
-- into another cluster
+- copy to another cluster
 $ tsctl copy app --to https://other.example.com:2379
-! another cluster
-- from a backup
+! needs another cluster
+- copy from a snapshot
 < tsctl snapshot save backup.db
 $ tsctl copy app restored --from backup.db
-* Exit codes as for \`rollback\`.
+* The exit codes are the same as for \`rollback\`.
 `

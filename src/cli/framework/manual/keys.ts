@@ -1,80 +1,82 @@
 // This module holds the manual pages of the commands that read, write and watch keys, and of the
 // lease commands.
 export const keyPages = `# get
-Prints keys and their values: one key, the keys from KEY up to RANGE_END (which is not included), or
-with --prefix all keys that begin with KEY.
+Prints keys and their values: a single key, the range from KEY up to but not including RANGE_END,
+or, with --prefix, all keys that begin with KEY.
 
-With --rev it prints them as they were at an older revision, as long as that was not compacted. With
---snapshot it reads a backup file and needs no server.
+With --rev, it reads an older revision, unless that has been compacted. With --snapshot, it reads a
+snapshot file and needs no server.
 
-With --decode it shows objects of Kubernetes as YAML, and JSON in lines.
-- one key
+With --decode, it prints Kubernetes objects as YAML and pretty-prints JSON.
+- get one key
 < tsctl put /app/name shop
 $ tsctl get /app/name
-- the value alone
+- print only the value
 $ tsctl get /app/name --print-value-only
-- all keys that begin with /app/, without their values
+- list the keys that begin with /app/, without values
 < tsctl put /app/port 80
 $ tsctl get /app/ --prefix --keys-only
-- JSON in lines that a person can read
+- pretty-print a JSON value
 < tsctl put /limits '{"cpu":2,"zones":["a","b"]}'
 $ tsctl get --decode /limits
-- how many there are
+- count keys
 $ tsctl get /app/ --prefix --count-only -w fields
-- the value before the last change
+- get the value at an older revision
 < tsctl put /app/port 8080
 $ tsctl get /app/port --rev 4 --print-value-only
-* A key that does not exist prints nothing, and the exit code is 0.
-* Each key and each value ends with a line feed. Where they have line feeds of their own, -w jsonl
-prints an object a line instead.
+* A missing key prints nothing, and the exit code is 0.
+* Each key and each value is followed by a newline. If they may contain newlines, use -w jsonl,
+which prints one object per line.
 
 # put
-Stores a value under a key. Without VALUE it reads the value from standard input, byte for byte.
-- a text
+Stores a value under a key. Without VALUE, it reads the value from standard input, byte for byte.
+- store a string
 $ tsctl put greeting hello
-- a file
+- store the contents of a file
 < echo mode=live > settings.ini
 $ tsctl put settings < settings.ini
-- a value that begins with a dash
+- store a value that begins with a dash
 $ tsctl put offset -- -1
-- a key that goes away unless its lease is renewed
+- attach the key to a lease, so that it expires unless the lease is renewed
 $ tsctl put --lease=32695410dcc0ca06 worker/1 alive
-- print what was there before
+- print the previous value
 $ tsctl put greeting goodbye --prev-kv
-- only if nobody else was first
+- write only if the key does not exist
 < tsctl put owner host-1
 $ tsctl put owner host-2 --if-absent
-- for a while
+- store a key that expires after 30 seconds
 $ tsctl put worker/2 alive --ttl 30s
-- for as long as a command runs: a service that others find
+- register a service for as long as its command runs
 < printf "#!/bin/sh\\necho serving\\n" > serve
 < chmod +x serve
 $ tsctl put worker/3 http://10.0.0.7:80 --while -- ./serve
-* \`OK\` means that a majority of the cluster has the value on disk.
-* Exit code 7, and nothing written, when --if-absent, --if-rev or --if-value does not hold.
-* With --while the exit code is that of the command, or 7 if it did not start because the key
-exists. A key that is lost in an outage is written again. When the machine dies, it stays for 10
-seconds, or as long as --ttl says.
+* \`OK\` means that a majority of the members have the value on disk.
+* If the condition of --if-absent, --if-rev or --if-value fails, nothing is written and the exit
+code is 7.
+* With --while, the exit code is the command's, or 7 if the command was not started because the key
+exists. A key that is lost in an outage is written again. If this machine fails, the key expires
+after 10 seconds, or after --ttl.
 
 # del
-Deletes one key, the keys from KEY up to RANGE_END, or with --prefix all keys that begin with KEY,
-and prints how many there were.
-- one key
+Deletes a single key, the range from KEY up to RANGE_END, or, with --prefix, all keys that begin
+with KEY. Prints the number of deleted keys.
+- delete one key
 < tsctl put a 1
 $ tsctl del a
-- all keys that begin with tmp/, printed before they go
+- delete all keys that begin with tmp/, and print them
 < tsctl put tmp/x 1
 < tsctl put tmp/y 2
 $ tsctl del tmp/ --prefix --prev-kv
-* Deleting what is not there prints 0, and the exit code is 0.
+* Deleting a missing key prints 0, and the exit code is 0.
 
 # txn
-Reads a transaction from standard input: comparisons, then what to do when all of them hold, then
-what to do when one does not. An empty line ends each part. Everything happens at one revision, or
-not at all.
+Reads a transaction from standard input in three sections: the comparisons, the requests to run if
+all of them succeed, and the requests to run otherwise. An empty line ends each section. The
+transaction is applied atomically, at a single revision.
 
-A comparison is FIELD("KEY") OPERATOR "VALUE"; fields are value, version, create, mod and lease,
-operators =, !=, < and >. The other lines are get, put and del with their flags.
+A comparison has the form FIELD("KEY") OPERATOR "VALUE". The fields are value, version, create, mod
+and lease, and the operators are =, !=, < and >. The requests are get, put and del, with their
+flags.
 - create a key only if it does not exist
 $ tsctl txn <<END
 $ create("leader") = "0"
@@ -84,7 +86,7 @@ $
 $ get leader
 $
 $ END
-- the same again: now it exists
+- run it again, now that the key exists
 $ tsctl txn <<END
 $ create("leader") = "0"
 $
@@ -93,108 +95,110 @@ $
 $ get leader
 $
 $ END
-* The first line of the output is SUCCESS or FAILURE. A failed comparison is no error: the exit code
-is 0.
-* Input that cannot be read ends with exit code 3, and nothing was changed.
+* The first line of the output is SUCCESS or FAILURE. A failed comparison is not an error: the exit
+code is 0.
+* Invalid input exits with code 3 and changes nothing.
 
 # compaction
-Drops the history of all keys before a revision. The keys themselves stay. It frees space for new
-data; \`defrag\` gives the space back to the file system.
-- keep the newest value of each key, and nothing older
+Discards the history of all keys before a revision. Current values are kept. The freed space is
+reused for new data; run \`defrag\` to return it to the file system.
+- keep only the latest value of each key
 < tsctl put a 1
 < tsctl put a 2
 $ tsctl compaction 3
-- older revisions are gone
+- older revisions can no longer be read
 $ tsctl get a --rev 2
-* A revision that was compacted before, or is in the future, is an error: exit code 1.
+* A revision that is already compacted or in the future is an error, with exit code 1.
 
 # watch
-Prints changes of a key, of a range, or with --prefix of all keys that begin with KEY, as they
-happen, until it is interrupted. After a restart of the cluster or a lost connection it goes on
-without losing or repeating a change.
+Prints changes to a key, a range or, with --prefix, all keys that begin with KEY, until it is
+interrupted. After a cluster restart or a lost connection, it resumes without losing or repeating
+events.
 
-With a command behind \`--\` it runs that command for each change; the change is in
-ETCD_WATCH_EVENT_TYPE, ETCD_WATCH_KEY, ETCD_WATCH_VALUE and ETCD_WATCH_REVISION. With \`-w jsonl\`
-the command also gets it on standard input, as a line of JSON.
+If a command follows \`--\`, it is run for each event, with ETCD_WATCH_EVENT_TYPE, ETCD_WATCH_KEY,
+ETCD_WATCH_VALUE and ETCD_WATCH_REVISION set. With \`-w jsonl\`, the command also receives the event
+on standard input as a line of JSON.
 
-With --state a watch goes on where its last run ended. A change counts as handled when it is printed
-and its command has ended; after a kill the last ones may be repeated.
-- every change below /app/
+With --state, the watch resumes where its previous run stopped. An event counts as handled once it
+has been printed and its command has exited. If the watch is killed, the last events may be
+repeated.
+- watch all keys under /app/
 $ tsctl watch /app/ --prefix
-! no end
-- with the time of each, as one table
+! runs until interrupted
+- show events with timestamps in a table
 $ tsctl watch /app/ --prefix --time -w table
-! no end
-- what has changed since revision 100, too
+! runs until interrupted
+- include past changes since revision 100
 $ tsctl watch /app/ --prefix --rev 100
-! no end
+! runs until interrupted
 - reload a program when its settings change
 $ tsctl watch settings -- pkill -HUP nginx
-! no end
-- hand each change to a program, and miss none when this is restarted
+! runs until interrupted
+- pass each event to a program, without missing any across restarts
 $ tsctl watch jobs/ --prefix --initial --state jobs.rev -w jsonl -- ./work
-! no end
-* Each change is three lines: PUT or DELETE, the key, the value (empty after a DELETE).
-* A start revision that was compacted is an error: exit code 1.
+! runs until interrupted
+* Each event is three lines: PUT or DELETE, the key, and the value (empty for DELETE).
+* A start revision that has been compacted is an error, with exit code 1.
 
 # edit
-Opens the value of a key in the editor that VISUAL or EDITOR names, and stores it when the editor
-ends. A value that was JSON or YAML must still be. If somebody else changed the key meanwhile,
-nothing is written, and your edit is kept in a file that is named.
+Opens the value of a key in the editor set by VISUAL or EDITOR, and stores the result when the
+editor exits. A value that was valid JSON or YAML must remain valid. If the key was modified
+concurrently, nothing is written, and the path of a file with your edit is printed.
 
-The key keeps its lease. Where the last line of the value was not ended, the line end that editors
-add is left out. With --decode, JSON that is stored on one line is shown on many, and stored on one
-line again. Objects that Kubernetes stores are refused, also with --decode: use \`kubectl edit\`.
-- an editor with a window of its own needs a flag to wait
+The key keeps its lease. If the value had no trailing newline, the one that editors add is removed.
+With --decode, single-line JSON is pretty-printed for editing and stored on one line again.
+Kubernetes objects cannot be edited, even with --decode; use \`kubectl edit\`.
+- use a graphical editor, which needs a flag to wait
 $ export EDITOR="code --wait"
 $ tsctl edit app/settings
 ! opens an editor
-- a program can be the editor, too
+- use a non-interactive program as the editor
 < tsctl put limits '{"cpu":2}'
 $ EDITOR="sed -i s/2/4/" tsctl edit limits
 $ tsctl get limits
-* Exit code 7 when somebody else changed the key meanwhile, 1 when the editor fails, 0 when it
-changes nothing.
+* The exit code is 7 if the key was modified concurrently, 1 if the editor fails, and 0 if the value
+is unchanged.
 
 # wait
-Waits until a key exists, with --deleted until it is gone, with --value until it has that value. For
-scripts that start things in order.
-- a key that is there already
+Waits until a key exists. With --deleted, it waits until the key is deleted; with --value, until it
+has that value. Use it in scripts that start services in order.
+- return immediately if the key already exists
 < tsctl put db/ready yes
 $ tsctl wait db/ready
-- at most a second
+- wait for at most one second
 $ tsctl wait db/migrated --timeout 1s; echo "exit code $?"
-* Exit code 7 when the time is over.
+* The exit code is 7 if the timeout expires.
 
 # lease
-A lease is a countdown on the server. Keys that are attached to it (\`put --lease\`) are deleted
-when it ends. A program renews its lease for as long as it runs; when it dies, its keys are deleted.
+A lease is a timer on the server. Keys that are attached to it (\`put --lease\`) are deleted when it
+expires. A program renews its lease while it runs, so its keys are deleted if it dies.
 
 # lease grant
-Makes a lease of TTL seconds and prints its ID.
-- a lease of a minute
+Creates a lease that expires after TTL seconds, and prints its ID.
+- create a one-minute lease
 $ tsctl lease grant 60
-* The ID is the second word of the output.
+* The ID is the second field of the output.
 
 # lease revoke
-Ends a lease at once and deletes its keys.
-- end a lease and its key
+Revokes a lease immediately and deletes its keys.
+- revoke a lease and delete its keys
 $ tsctl lease revoke 32695410dcc0ca06
 
 # lease timetolive
-Prints how many seconds a lease has left, with --keys also the keys attached to it.
-- what is left, and for which keys
+Prints the remaining TTL of a lease in seconds. With --keys, it also lists the attached keys.
+- show the remaining TTL and the attached keys
 < tsctl put --lease=32695410dcc0ca06 worker/1 alive
 $ tsctl lease timetolive 32695410dcc0ca06 --keys
-* A lease that has ended prints "already expired", and the exit code is 0.
+* An expired lease prints "already expired", and the exit code is 0.
 
 # lease list
 Prints the IDs of all leases.
-- all leases
+- list all leases
 $ tsctl lease list
 
 # lease keep-alive
-Renews a lease until it is interrupted or the lease ends. With --once it renews it one time.
+Renews a lease until the command is interrupted or the lease expires. With --once, it renews the
+lease once and exits.
 - renew once
 $ tsctl lease keep-alive --once 32695410dcc0ca06
 `

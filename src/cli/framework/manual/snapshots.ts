@@ -1,101 +1,102 @@
 // This module holds the manual pages of the `backup` and `snapshot` commands.
 export const snapshotPages = `# backup
-A backup that keeps every change of a cluster, in a folder. Commands with --from read it at any
-moment: FOLDER@14:05, FOLDER@20m, FOLDER@1756. For one file, see \`snapshot save\`.
+A continuous backup records every change to a cluster in a directory. Commands with --from can read
+it at any point in time: FOLDER@14:05, FOLDER@20m, FOLDER@1756. For a single-file backup, see
+\`snapshot save\`.
 
 # backup follow
-Takes a snapshot, then writes down every change as it happens, until it is stopped. After a crash it
-goes on where it was. Standard error says what a person on call should know. The folder may be in a
-bucket: s3://BUCKET/PREFIX, see --s3-endpoint.
-- keep everything
+Runs the backup agent, which takes a snapshot and then records every change until it is stopped.
+After a crash, it resumes where it left off. Events that an operator should know about are logged to
+standard error. The backup can also be in an S3 bucket: s3://BUCKET/PREFIX (see --s3-endpoint).
+- back up to a directory
 $ tsctl backup follow /backup/prod
-! needs a follower that runs
-- keep it in a bucket
+! needs a running backup agent
+- back up to an S3 bucket
 $ tsctl backup follow s3://backups/prod
-! needs a follower that runs
-- what has changed in the last 20 minutes
+! needs a running backup agent
+- show what has changed in the last 20 minutes
 $ tsctl diff /app/ --from /backup/prod@20m
-! needs a follower that runs
-* Exit code 0 after SIGINT or SIGTERM.
+! needs a running backup agent
+* The exit code is 0 after SIGINT or SIGTERM.
 
 # backup status
-Prints up to when a backup has everything, which revisions are lost, and when it was compared with
-the cluster. It looks at the folder only.
-- a probe for a monitor
+Prints the time up to which a backup is complete, any missing revisions, and when it was last
+compared with the cluster. It reads only the backup and does not contact the cluster.
+- check the backup from a monitoring system
 $ tsctl backup status /backup/prod --max-lag 1m
-! needs a follower that runs
-* Exit code 1 when the backup ends longer ago than --max-lag.
+! needs a running backup agent
+* The exit code is 1 if the backup is further behind than --max-lag.
 
 # backup verify
-Reads all of a backup, makes each snapshot again from the one before it and the changes since, and
-compares both. With --live the cluster has to have the same hash, too.
-- prove that a backup is good
+Reads the whole backup, rebuilds each snapshot from the previous one and the changes in between, and
+compares the two. With --live, it also compares the backup's hash with the cluster's.
+- verify a backup against the cluster
 $ tsctl backup verify /backup/prod --live
-! needs a follower that runs
-* Exit code 1 when there is anything wrong.
+! needs a running backup agent
+* The exit code is 1 if any problem is found.
 
 # backup prune
-Removes the oldest snapshots of a backup, each with the changes up to the next one. Every moment of
-the time that is kept can still be read. The newest snapshot stays, and the one that was last
-compared with the cluster.
-- keep two weeks, and look first
+Removes the oldest snapshots of a backup, each with the changes up to the next snapshot. Every point
+in time within the retention period remains readable. The newest snapshot and the one last compared
+with the cluster are always kept.
+- keep two weeks, with a preview first
 $ tsctl backup prune /backup/prod --keep-for 14d --dry-run
 $ tsctl backup prune /backup/prod --keep-for 14d
-! needs a follower that runs
+! needs a running backup agent
 
 # snapshot
-A snapshot is the whole database of a member in one file: all keys, their history, leases, users and
-roles. One member has everything, so one file is a backup of the cluster.
+A snapshot is a member's whole database in one file: all keys, their history, leases, users and
+roles. Every member has all the data, so one snapshot is a backup of the cluster.
 
 # snapshot save
-Writes a snapshot of the member behind the endpoint to a file, which appears only when all of it is
-on disk. \`-\` stands for standard output.
-- a backup with the date in its name
+Saves a snapshot of the member at the endpoint to a file. The file appears only once it is
+completely on disk. Use \`-\` to write to standard output.
+- save a snapshot with the date in its name
 $ tsctl snapshot save "backup-$(date +%F).db"
-- compressed
+- compress the snapshot
 $ tsctl snapshot save - | gzip > backup.db.gz
-- what a backup that follows the cluster had at a time
+- create a snapshot from a point in time of a continuous backup
 $ tsctl snapshot save before.db --from /backup/prod@14:05
-! needs a follower that runs
-- in a bucket
+! needs a running backup agent
+- save to an S3 bucket
 $ tsctl snapshot save s3://backups/prod.db
 ! needs a bucket
-* Exit code 5 when it was interrupted; nothing is left behind then.
+* If the command is interrupted, it leaves no file behind and exits with code 5.
 
 # snapshot status
-Prints hash, revision, number of keys and size of a snapshot file, and checks its digest.
-- what is in a backup
+Prints the hash, revision, key count and size of a snapshot file, and checks its digest.
+- inspect a snapshot
 < tsctl put a 1
 < tsctl snapshot save backup.db
 $ tsctl snapshot status backup.db -w table
-* Exit code 1 when the file is damaged.
+* The exit code is 1 if the file is corrupt.
 
 # snapshot verify
-Reads every page and every record of a snapshot file and says what is wrong. A backup that passes
-can be restored.
-- prove that a backup is good
+Reads every page and record of a snapshot file and reports any problems. A snapshot that passes can
+be restored.
+- verify a snapshot
 < tsctl snapshot save backup.db
 $ tsctl snapshot verify backup.db
-* Exit code 1 when there is anything wrong.
+* The exit code is 1 if any problem is found.
 
 # snapshot hashkv
-Prints the hash that \`endpoint hashkv\` gives for a member with the same keys.
-- compare a backup with the cluster
+Prints the hash that \`endpoint hashkv\` would report for a member with the same keys.
+- compute the hash to compare with the cluster
 < tsctl snapshot save backup.db
 $ tsctl snapshot hashkv backup.db
 
 # snapshot restore
-Makes the data directory of a new member from a snapshot file. For a cluster of several members
-restore the same file once for each, with its own --name and --initial-advertise-peer-urls and the
-same --initial-cluster. The old cluster must not run any more.
-- a single member
+Creates the data directory of a new member from a snapshot file. For a multi-member cluster, restore
+the same file once per member, each with its own --name and --initial-advertise-peer-urls and the
+same --initial-cluster. The old cluster must be stopped.
+- restore a single member
 < tsctl snapshot save backup.db
 $ tsctl snapshot restore backup.db --data-dir restored.etcd
-- the first of three members
+- restore the first of three members
 $ tsctl snapshot restore backup.db --name m1 --data-dir m1.etcd \\
 $   --initial-cluster m1=http://10.0.0.1:2380,m2=http://10.0.0.2:2380,m3=http://10.0.0.3:2380 \\
 $   --initial-advertise-peer-urls http://10.0.0.1:2380
-- for clients that remember revisions, as Kubernetes does: none may be used twice
+- avoid reusing revisions, for clients that cache them, such as Kubernetes
 $ tsctl snapshot restore backup.db --data-dir later.etcd --bump-revision 1000000000 --mark-compacted
-* A data directory that exists is never overwritten: exit code 1.
+* An existing data directory is never overwritten; the exit code is then 1.
 `

@@ -1,144 +1,143 @@
 // This module holds the manual pages of the utility and concurrency commands, and of the built-in
 // server.
 export const toolPages = `# version
-Prints the version of etcdctl that tsctl is compatible with, and that of the API.
-- both
+Prints the etcdctl version that tsctl is compatible with, and the API version.
+- print the etcdctl and API versions
 $ tsctl version
-- that of tsctl, too
+- also print the version of tsctl
 $ tsctl --version
 ! changes with every release
 
 # make-mirror
-Copies all keys, or those that begin with --prefix, to another cluster, then every change as it
-happens, until it is interrupted. The destination is an endpoint or the name of a context. Leases
-are not copied. It prints how many keys it has copied every 30 seconds.
-- keep a copy of /app/ in another cluster
+Copies all keys, or those that begin with --prefix, to another cluster, and then replicates every
+change until it is interrupted. The destination is an endpoint or a context name. Leases are not
+copied. The number of copied keys is printed every 30 seconds.
+- mirror /app/ to another cluster
 $ tsctl make-mirror --prefix /app/ other.example.com:2379
-! no end
+! runs until interrupted
 
 # check
-Puts load on a cluster and says whether it is fit for its job.
+Runs a load test against a cluster and reports whether it passes.
 
 # check perf
-Writes keys for a minute at the rate that --load names (s, m, l, xl) and says whether throughput and
-latency are good enough. Do not run it against a cluster that is in use.
-- a small load
+Writes keys for one minute at the rate that --load selects (s, m, l, xl), and reports whether
+throughput and latency are sufficient. Do not run it against a cluster that is in use.
+- run a small load
 $ tsctl check perf --load s
-! a minute
-* Exit code 1 when the cluster is too slow.
+! takes a minute
+* The exit code is 1 if the cluster is too slow.
 
 # check datascale
-Writes many keys and says how much memory the server takes for them. The keys are deleted
-afterwards; their space needs a compaction and \`defrag\`.
-- a small load
+Writes many keys and reports how much memory the server uses for them. The keys are deleted
+afterwards; to reclaim their space, run \`compaction\` and \`defrag\`.
+- run a small load
 $ tsctl check datascale --load s
-! a minute
+! takes a minute
 
 # doctor
-Answers "why does it not work?". It follows a call step by step: name, address, TCP, TLS, HTTP/2,
-version, login, permissions, quorum, leader, a read, a write, quota, fragmentation, alarms, clock,
-history. For each it says what it saw, and for a fault the command or the flag that helps. All
-endpoints are asked at once.
+Diagnoses connection and cluster problems. It checks each step of a request: name, address, TCP,
+TLS, HTTP/2, version, login, permissions, quorum, leader, a read, a write, quota, fragmentation,
+alarms, clock and history. It reports the result of each step and, for a problem, the command or
+flag that fixes it. All endpoints are checked in parallel.
 
-It changes nothing. The write is a transaction whose condition never holds: it goes through the log
-to the disks of a majority, takes no space of the quota, leaves no key and no revision, and works in
-a full database, too.
+It changes nothing. The test write is a transaction whose condition is always false. It is committed
+to the log of a majority of the members, but uses no quota, creates no key or revision, and works
+even if the database is full.
 
-With --from it examines the data directory of a stopped member, or a snapshot, without any server:
-is it sound, which versions of etcd open it, and what would go wrong in an upgrade? That is members
-that come back or lose their vote with etcd 3.6, requests in the log that etcd 3.7.0 to 3.7.3 cannot
-read, and objects of Kubernetes that are stored in a version which a later Kubernetes no longer
-knows.
-- why does it not work?
+With --from, it examines a snapshot or the data directory of a stopped member, without a server. It
+reports whether the files are intact, which etcd versions can open them, and known upgrade problems:
+members that reappear or lose their vote in etcd 3.6, log entries that etcd 3.7.0 to 3.7.3 cannot
+read, and Kubernetes objects stored in an API version that a later Kubernetes has removed.
+- diagnose the cluster
 $ tsctl doctor
-! names times and sizes
-- another endpoint, with the flags of the command that fails
+! prints times and sizes that vary
+- diagnose another endpoint, using the flags of the failing command
 $ tsctl doctor --endpoints=https://10.0.0.7:2379 --cacert=ca.crt --user=alice
-! needs such a server
-- before an upgrade, on a member that is stopped
+! needs a TLS server
+- check a stopped member before an upgrade
 $ tsctl doctor --from /var/lib/etcd
-! needs such a directory
-- what is wrong, for a script
+! needs a data directory
+- list the problems in a script
 $ tsctl doctor -w jsonl | jq -r 'select(.problem) | .problem'
 ! needs jq
-* Exit code 1 for a failure, with --strict also for a warning.
-* An endpoint that fails while another one works is a warning.
-* A member that takes longer than a second counts as down. On a slow link, raise --timeout.
+* The exit code is 1 if a check fails or, with --strict, if there is a warning.
+* A failing endpoint is only a warning if another endpoint works.
+* A member that takes longer than a second to respond counts as down. On a slow link, raise
+--timeout.
 
 # completion
-Prints a script with which a shell completes commands, flags and their values.
-- bash, now and for every new shell
+Prints a shell script that completes commands, flags and flag values.
+- enable completion in bash, now and for new shells
 $ source <(tsctl completion bash)
 $ echo "source <(tsctl completion bash)" >> ~/.bashrc
 ! changes a home directory
-- zsh
+- enable completion in zsh
 $ tsctl completion zsh > "\${fpath[1]}/_tsctl"
 ! changes a home directory
-- fish
+- enable completion in fish
 $ tsctl completion fish > ~/.config/fish/completions/tsctl.fish
 ! changes a home directory
-- PowerShell, now; as a line of $PROFILE, for every new shell
+- enable completion in PowerShell (add the line to $PROFILE for new shells)
 $ tsctl completion powershell | Out-String | Invoke-Expression
 ! only PowerShell has these commands
 
 # options
-Prints the flags that every command takes, and which help leaves out.
+Lists the global flags, which every command accepts and which its help omits.
 
 # help
-Prints help about a command: what it is for, its flags, and examples.
-- a command below another
+Prints the description, flags and examples of a command.
+- show help for a subcommand
 $ tsctl help lease grant
 
 # server
-Runs one member of a cluster: an etcd without anything else to install. It takes the flags of etcd,
-their ETCD_ variables and a --config-file. Its data directory is that of etcd: each of the two can
-go on with what the other left.
+Runs one member of an etcd-compatible cluster, with nothing else to install. It accepts etcd's
+flags, their ETCD_ environment variables, and --config-file. The data directory has etcd's format,
+so each server can take over from the other.
 
-It serves clients on localhost:2379 and keeps its data in ./default.etcd unless told otherwise.
-- one member
+By default, it serves clients on localhost:2379 and stores its data in ./default.etcd.
+- run a single member
 $ tsctl server
-! no end
-- on a free port, with nothing on disk
+! runs until interrupted
+- run on a free port, with the data in memory
 $ tsctl server --data-dir= --listen-client-urls=http://127.0.0.1:0
-! no end
-- with the settings of an existing etcd
+! runs until interrupted
+- use the configuration of an existing etcd
 $ tsctl server --config-file /etc/etcd/etcd.conf.yml
-! no end
+! runs until interrupted
 * SIGTERM and SIGINT stop it cleanly.
-* When it serves, standard output says \`serving clients on URL\`; the log is on standard error.
-Where both end up in one place, every line is one of the log.
+* Once it is ready, it prints \`serving clients on URL\` to standard output. The log goes to
+standard error. If both streams have the same destination, only log lines are written.
 
 # run
-Starts a server on a free port with its data in memory, runs a command, and stops the server when
-the command ends. Made for tests and CI jobs. The command finds the server in ETCDCTL_ENDPOINTS and
-TSCTL_SERVER_URL.
-- a test suite that needs etcd
+Starts an in-memory server on a free port, runs a command, and stops the server when the command
+exits. It is intended for tests and CI jobs. The server's address is passed to the command in
+ETCDCTL_ENDPOINTS and TSCTL_SERVER_URL.
+- run a test suite that needs etcd
 $ tsctl run -- npm test
 ! needs a project
-- any commands
+- run several commands
 $ tsctl run -- sh -c 'tsctl put a 1; tsctl get a'
-* The exit code is that of the command.
+* tsctl exits with the command's exit code.
 
 # lock
-Waits until it holds the lock NAME, then runs a command, or without one prints the key of the lock
-and holds it until it is interrupted. Locks of etcdctl and of Go programs with the same name exclude
-each other.
+Acquires the lock NAME and runs a command. Without a command, it prints the lock's key and holds the
+lock until it is interrupted. The lock is compatible with those of etcdctl and Go clients.
 
-The lock has a lease of --ttl seconds: when this machine dies, others get it after that time.
-- one backup at a time, on whatever machine
+The lock has a lease of --ttl seconds, so it is released after that time if this machine fails.
+- run a job on only one machine at a time
 $ tsctl lock nightly -- echo working
-* The exit code is that of the command.
-* The command finds the key of the lock in ETCD_LOCK_KEY and its revision in ETCD_LOCK_REV.
-* When the lease is lost the command gets SIGTERM, and two seconds later SIGKILL.
+* tsctl exits with the command's exit code.
+* The command receives the lock's key in ETCD_LOCK_KEY and its revision in ETCD_LOCK_REV.
+* If the lease is lost, the command receives SIGTERM, and SIGKILL two seconds later.
 
 # elect
-Runs for leader in the election NAME with a proposal, usually the name of the host. It prints the
-key and the proposal once it leads, and leads until it is interrupted. With --listen it prints each
-leader instead.
+Campaigns in the election NAME with a proposal, usually the host name. Once elected, it prints the
+key and the proposal, and remains leader until it is interrupted. With --listen, it prints each
+leader instead of campaigning.
 - become the leader
 $ tsctl elect scheduler host-1
-! no end
-- watch who leads
+! runs until interrupted
+- observe leader changes
 $ tsctl elect --listen scheduler
-! no end
+! runs until interrupted
 `

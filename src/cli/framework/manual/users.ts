@@ -1,41 +1,41 @@
 // This module holds the manual pages of the `auth`, `user` and `role` commands.
 export const userPages = `# auth
-Without authentication every client may do everything. To turn it on, add the user \`root\`, then
-run \`auth enable\`. From then on every command needs --user or a client certificate.
+Without authentication, every client has full access. To enable it, add the user \`root\` and run
+\`auth enable\`. After that, every command needs --user or a client certificate.
 
 # auth enable
-Turns authentication on. The user root has to exist.
-- the first user, then authentication
+Enables authentication. The user root must exist.
+- add the root user and enable authentication
 $ tsctl user add root:secret
 $ tsctl auth enable
 $ tsctl --user root:secret get name
 
 # auth disable
-Turns authentication off: every client may do everything again.
-- as root
+Disables authentication, which gives every client full access.
+- disable authentication as root
 $ tsctl --user root:secret auth disable
 ! needs users
 
 # auth status
-Says whether authentication is on.
-- whether it is on
+Prints whether authentication is enabled.
+- check the status
 $ tsctl auth status
 
 # auth can-i
-Tells whether the current user may read or write a key or a range of keys; writing includes
-deleting. The server checks it; nothing is read or written. It works for users who may not look at
-roles.
-- one key
+Checks whether the current user may read or write a key or a range. Write permission includes
+deletion. The server tests the permission without reading or writing anything, so this also works
+for users who may not view roles.
+- check one key
 $ tsctl auth can-i read /app/name
-- a prefix
+- check a prefix
 $ tsctl auth can-i write /app/ --prefix
-* Exit code 0 for yes, 7 for no. Without authentication everybody may.
+* The exit code is 0 for yes and 7 for no. If authentication is disabled, the result is always yes.
 
 # auth who-can
-Prints every user who may read or write a key or all keys of a range, with the roles and the grants
-that allow it, and the roles that would allow it and that nobody has. Writing includes deleting.
-Only users with the role root may ask.
-- who may change a key
+Lists every user who may read or write a key or a whole range, with the roles and permissions that
+allow it. Matching roles that no user has are listed too. Write permission includes deletion. This
+command requires the root role.
+- list the users who may change a key
 < tsctl user add ann:secret
 < tsctl role add app
 < tsctl role grant-permission app readwrite /app/ --prefix
@@ -43,25 +43,25 @@ Only users with the role root may ask.
 $ tsctl auth who-can write /app/name
 
 # user
-Users have roles, and roles have permissions for keys. The user root may do everything.
+Users have roles, and roles have permissions on keys. The user root has full access.
 
 # user add
-Adds a user. The password is asked for on the terminal, or follows the name after a colon. A user
-with --no-password can only log in with a client certificate of that common name.
-- with a password
+Adds a user. Give the password as name:password, or enter it at the prompt. A user created with
+--no-password can log in only with a client certificate whose common name is the user name.
+- add a user with a password
 $ tsctl user add ann:secret
-- for a client certificate
+- add a user for a client certificate
 $ tsctl user add backup --no-password
 
 # user delete
 Deletes a user.
-- by name
+- delete a user
 < tsctl user add ann:secret
 $ tsctl user delete ann
 
 # user get
-Prints the roles of a user, with --detail also what they permit.
-- what ann may do
+Prints the roles of a user. With --detail, it also prints their permissions.
+- show ann's permissions
 < tsctl user add ann:secret
 < tsctl role add reader
 < tsctl role grant-permission reader read /app/ --prefix
@@ -70,77 +70,77 @@ $ tsctl user get ann --detail
 
 # user list
 Prints the names of all users.
-- all users
+- list all users
 < tsctl user add ann:secret
 $ tsctl user list
 
 # user passwd
-Changes the password of a user. It is asked for on the terminal, or with --interactive=false read
-from standard input.
+Changes a user's password. It prompts for the password or, with --interactive=false, reads it from
+standard input.
 
-With --data-dir it is changed in the directory of a member that is stopped: for when nobody knows
-root's password. In a cluster of several only that member knows it then. Start it, and change the
-password once more through its endpoint; the command prints how. A member that was started with
---wal-dir needs it here, too.
-- nobody knows root's password
+With --data-dir, it changes the password in the data directory of a stopped member, which lets you
+reset a lost root password. In a multi-member cluster, only that member then has the new password:
+start it, and change the password again through its endpoint, as the command's output describes. If
+the member uses --wal-dir, pass that flag too.
+- reset a lost root password
 $ tsctl user passwd root --data-dir /var/lib/etcd
-! needs such a directory
-- from a script
+! needs a data directory
+- change a password from a script
 < tsctl user add ann:secret
 $ echo other | tsctl user passwd ann --interactive=false
 
 # user grant-role
-Gives a role to a user.
-- ann may read
+Grants a role to a user.
+- grant the role reader to ann
 < tsctl user add ann:secret
 < tsctl role add reader
 $ tsctl user grant-role ann reader
 
 # user revoke-role
-Takes a role from a user.
-- ann may no longer read
+Revokes a role from a user.
+- revoke the role reader from ann
 < tsctl user add ann:secret
 < tsctl role add reader
 < tsctl user grant-role ann reader
 $ tsctl user revoke-role ann reader
 
 # role
-A role is a list of permissions: read, write or readwrite for a key, a range or a prefix.
+A role is a set of permissions: read, write or readwrite on a key, a range or a prefix.
 
 # role add
 Adds a role without permissions.
-- a role
+- add a role
 $ tsctl role add reader
 
 # role delete
-Deletes a role, and takes it from all users that have it.
-- by name
+Deletes a role and revokes it from all users.
+- delete a role
 < tsctl role add reader
 $ tsctl role delete reader
 
 # role get
 Prints the permissions of a role.
-- what the role permits
+- show the permissions of a role
 < tsctl role add reader
 < tsctl role grant-permission reader read /app/ --prefix
 $ tsctl role get reader
 
 # role list
 Prints the names of all roles.
-- all roles
+- list all roles
 < tsctl role add reader
 $ tsctl role list
 
 # role grant-permission
-Permits a role to read, write or both (\`readwrite\`): one key, the keys up to ENDKEY, or with
---prefix all keys that begin with KEY.
-- read and write everything below /app/
+Grants a role permission to read, write or both (\`readwrite\`) on a single key, the range up to
+ENDKEY, or, with --prefix, all keys that begin with KEY.
+- allow reading and writing everything under /app/
 < tsctl role add editor
 $ tsctl role grant-permission editor readwrite /app/ --prefix
 
 # role revoke-permission
-Takes a permission from a role. The keys must be those with which it was granted.
-- take it back
+Revokes a permission from a role. The key or range must match the one that was granted.
+- revoke a permission on a prefix
 < tsctl role add editor
 < tsctl role grant-permission editor readwrite /app/ --prefix
 $ tsctl role revoke-permission editor /app/ --prefix

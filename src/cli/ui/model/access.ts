@@ -79,7 +79,9 @@ async function loadAuthOverview(
   } catch (error) {
     const isDenied = error instanceof EtcdError && error.code === 'permissionDenied'
     const message = error instanceof Error ? error.message : String(error)
-    const problem = isDenied ? 'Only the role root may see what users may do' : message
+    const problem = isDenied
+      ? 'Viewing users and their permissions requires the root role'
+      : message
     return { ...emptyOverview, isEnabled: undefined, problem }
   }
 }

@@ -51,7 +51,8 @@ export class OldRevisionReader {
 
   async #fetchCopy(): Promise<Source> {
     const member = chooseMember(await this.#members())
-    if (member === undefined) throw new ScreenError('no member answers')
+    if (member === undefined)
+      throw new ScreenError('cannot copy the database: no member is responding')
     const { files, random } = this.#ctx
     const { signal } = this.#abortController
     const { openMemberCopy } = await import('../../../data/keyspace/member-copy-source.js')

@@ -89,7 +89,8 @@ export class Planner {
 
   async write(id: number): Promise<WriteResult> {
     const prepared = this.#plans.get(id)
-    if (prepared === undefined) throw new ScreenError('this preview is too old: make a new one')
+    if (prepared === undefined)
+      throw new ScreenError('this preview has expired: preview the change again')
     this.#plans.delete(id)
     const connection = await this.#deps.connect()
     const callOptions = { deadlineMs: this.#deps.deadlineMs }
@@ -165,7 +166,7 @@ export class Planner {
           key: argToBytes(intent.key),
           range_end: Buffer.alloc(0),
         })
-        if (steps.length === 0) throw new ScreenError('this key is gone already')
+        if (steps.length === 0) throw new ScreenError('this key has already been deleted')
         const title = `Delete ${intent.key}`
         return {
           title,
@@ -204,7 +205,9 @@ export class Planner {
     const [kv] = await (await this.#deps.openLatest()).get([key])
     if ((kv?.modRevision ?? 0) !== revision) {
       throw new ScreenError(
-        revision === 0 ? 'this key exists already' : 'somebody else has changed this key meanwhile',
+        revision === 0
+          ? 'this key already exists'
+          : 'another client has changed this key since it was loaded',
       )
     }
     const lease = kv?.lease ?? 0n
@@ -342,7 +345,9 @@ class StepCollector {
     this.all.push(step)
     this.#sizeBytes += key.length + (value?.length ?? 0) + (before?.value.length ?? 0)
     if (this.all.length <= maxSteps && this.#sizeBytes <= maxPlanBytes) return
-    throw new ScreenError(`more than ${maxSteps} keys, or too large for a screen: use the command`)
+    throw new ScreenError(
+      `more than ${maxSteps} keys, or too much data, to change in the UI: use the command line`,
+    )
   }
 }
 
@@ -355,7 +360,7 @@ function rejectKubernetesObjects(steps: readonly PlannedChange[]): void {
     for (const content of [before?.value, value]) {
       const kubectlHint = content && kubectlEditHint({ key, value: content })
       if (kubectlHint !== undefined) {
-        throw new ScreenError(`${bytesToArg(key)} is an object of Kubernetes: ${kubectlHint}`)
+        throw new ScreenError(`${bytesToArg(key)} is a Kubernetes object: ${kubectlHint}`)
       }
     }
   }

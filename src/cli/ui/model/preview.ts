@@ -61,7 +61,7 @@ function kubernetesKind(value: Buffer): string {
     const { apiVersion, kind } = decodeKubernetesObject(value)
     return `${apiVersion} ${kind}`
   } catch (error) {
-    if (error instanceof RangeError) return 'damaged object of Kubernetes'
+    if (error instanceof RangeError) return 'damaged Kubernetes object'
     throw error
   }
 }

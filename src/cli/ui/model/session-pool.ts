@@ -81,5 +81,5 @@ async function depsForSource(
   if (backups.some(({ folder }) => folder === source)) {
     return { ...deps, file: { kind: 'path', path: source } }
   }
-  throw new ScreenError(`there is no context and no backup ${source}`)
+  throw new ScreenError(`there is no context or backup named ${source}`)
 }

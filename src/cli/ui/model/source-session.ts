@@ -343,8 +343,8 @@ const fileHandlers = {
 
 /** A read-only session gets these handlers, so it has no code path that writes. */
 const readOnlyHandlers = {
-  plan: async () => rejectRequest('this screen is read-only'),
-  write: async () => rejectRequest('this screen is read-only'),
+  plan: async () => rejectRequest('this session is read-only'),
+  write: async () => rejectRequest('this session is read-only'),
 }
 
 /** Loads the planner lazily for the first change, so that it does not delay the first keys. */
@@ -372,7 +372,7 @@ function writeHandlers(
       const { canWrite, refusal } = await start()
       return canWrite
         ? (await planner()).plan(intent)
-        : rejectRequest(refusal ?? 'this screen is read-only')
+        : rejectRequest(refusal ?? 'this session is read-only')
     },
     async write({ plan }) {
       const writeResult = await (await planner()).write(plan)

@@ -134,7 +134,7 @@ export class TimelineLoader {
         // A snapshot file or a data directory is not a backup and does not need one, so this is not
         // an error.
         if (!isCluster) return noBackup
-        throw new Error('it is not there')
+        throw new Error('no backup was found there')
       }
       const times = await readBackupTimes(folder, this.#ctx)
       for (const { revision, time } of times.samples) addObservation(observations, revision, time)

@@ -182,7 +182,7 @@ const actions: Readonly<Record<string, (state: State) => Transition>> = {
   '@': (state) => withPrompt(state, createPrompt('moment', state.at)),
   h: (state) =>
     selectedKey(state) === undefined
-      ? withMessage(state, 'Levels have no history: choose a key')
+      ? withMessage(state, 'A prefix has no history: choose a key')
       : { ...state, focus: 'history', selectedRevision: 0, scroll: 0, comparedMoment: undefined },
   '[': (state) => stepThroughHistory(state, 1),
   ']': (state) => stepThroughHistory(state, -1),
@@ -321,14 +321,16 @@ function ifWritable(action: (state: State) => Transition): (state: State) => Tra
   }
 }
 
-const pastRevisionMessage = 'This is the past: Esc returns to now, b puts back what is shown'
+const pastRevisionMessage =
+  'You are viewing a past revision: Esc returns to now, b restores what is shown'
 
 function editSelection(state: State): Transition {
   if (state.at !== undefined) return withMessage(state, pastRevisionMessage)
   const { result } = selectedValue(state)
   if (result === undefined) return withMessage(state, 'Choose a key to edit')
   const { key, stored: value, revision, isText, isMasked, managedBy } = result
-  if (managedBy !== undefined) return withMessage(state, `An object of Kubernetes: ${managedBy}`)
+  if (managedBy !== undefined)
+    return withMessage(state, `This is a Kubernetes object: ${managedBy}`)
   if (isMasked) return withMessage(state, 'This is a secret: s shows it')
   if (!isText)
     return withMessage(state, 'An editor would change this value, because it is not text')

@@ -122,6 +122,6 @@ function withWriteResult(state: State, result: WriteResult): State {
 }
 
 const skipReasons = {
-  changed: 'was changed by somebody else meanwhile and is kept',
-  denied: 'stays: this user may not write it',
+  changed: 'was skipped: another client changed it',
+  denied: 'was skipped: this user may not write it',
 }

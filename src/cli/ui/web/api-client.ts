@@ -48,7 +48,7 @@ async function post(path: string, params: unknown, signal?: AbortSignal): Promis
   const query = source === undefined ? '' : `?of=${encodeURIComponent(source)}`
   const response = await fetch(path + query, request).catch((error: unknown) => {
     if (signal?.aborted) throw error
-    throw new AskError('tsctl ui has ended: start it again in the terminal', 0)
+    throw new AskError('tsctl ui is no longer running: start it again in the terminal', 0)
   })
   if (response.ok) return response
   const { error } = await response.json().catch(() => ({ error: response.statusText }))

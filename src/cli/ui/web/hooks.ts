@@ -59,7 +59,7 @@ export const AppContext = createContext<AppState | undefined>(undefined)
 
 export function useApp(): AppState {
   const app = useContext(AppContext)
-  if (app === undefined) throw new Error('this stands outside of the screen')
+  if (app === undefined) throw new Error('useApp() was called outside of AppContext')
   return app
 }
 

@@ -152,7 +152,7 @@ function SearchField(): JSX.Element {
     const directory = path.endsWith('/') ? path : `${path}/`
     const { counts } = await callMethod('counts', { prefixes: [directory], at: route.at })
     if (counts[0]) navigate({ in: directory, key: undefined, find: undefined }, true)
-    else showToast(`There is no key and no level ${path}`)
+    else showToast(`There is no key or prefix ${path}`)
   }
   const onKeyDown = (event: KeyboardEvent): void => {
     const { value } = event.currentTarget as HTMLInputElement

@@ -231,7 +231,7 @@ function formatWriteResult({ undoableWrites, deleted, skippedKeys }: WriteResult
   const skippedNote =
     skippedKeys.length === 0
       ? ''
-      : `; ${formatCount(skippedKeys.length, 'key')} changed meanwhile and left`
+      : `; ${formatCount(skippedKeys.length, 'key')} skipped (changed concurrently or not writable)`
   return `${formatCount(changedCount, 'key')} ${undoableWrites === 0 ? 'deleted' : 'written'}${skippedNote}. u undoes it`
 }
 

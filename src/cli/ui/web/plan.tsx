@@ -245,7 +245,7 @@ export function Editor({ value }: { value: ValueDetails | undefined }): JSX.Elem
       <div class="shown">
         {draft.breaksJson && (
           <p class="notice warning">
-            <Icon name="warning" /> This was JSON, and is not any more.
+            <Icon name="warning" /> The value is no longer valid JSON.
           </p>
         )}
         {draft.refusal === undefined || conflictingValue !== undefined ? (
@@ -264,7 +264,7 @@ export function Editor({ value }: { value: ValueDetails | undefined }): JSX.Elem
 
 const ConflictNotice = (props: { onAcceptTheirs(): void; onOverwrite(): void }): JSX.Element => (
   <p class="notice warning" role="alert">
-    Somebody else has changed this key meanwhile.
+    Another client has changed this key since you started editing.
     <span class="grow" />
     <button type="button" onClick={props.onAcceptTheirs}>
       Take theirs

@@ -89,7 +89,8 @@ function shortcutActions(app: AppState): Readonly<Record<string, () => void>> {
   const ifWritable = (action: () => void) => (): void => {
     const reason = readOnlyReason(app)
     if (reason !== undefined) showToast(reason)
-    else if (route.at !== undefined) showToast('This is the past: go back to now to change keys')
+    else if (route.at !== undefined)
+      showToast('You are viewing a past revision: go back to now to change keys')
     else action()
   }
   return {
@@ -142,5 +143,5 @@ function readOnlyReason({ sessionInfo }: AppState): string | undefined {
   if (sessionInfo.refusal !== undefined) return sessionInfo.refusal
   return sessionInfo.canWrite
     ? undefined
-    : 'This page can only read. Start it with --write to change keys'
+    : 'This page is read-only. Start tsctl ui with --write to change keys'
 }

@@ -19,7 +19,7 @@ export function UnavailablePage({ source, error, openSource }: UnavailablePagePr
     <main class="blank" aria-live="assertive">
       <h1>
         {isDisconnected
-          ? 'This page is cut off'
+          ? 'This page is disconnected from tsctl ui'
           : `${escapeInvisible(source ?? 'The cluster')} does not answer`}
       </h1>
       {error.message.split('\n').map((line) => (

@@ -149,7 +149,7 @@ export class Dialer {
       return
     }
     if (this.#waitingCalls.size >= maxWaitingCalls) {
-      const details = `more than ${maxWaitingCalls} calls wait for a connection`
+      const details = `more than ${maxWaitingCalls} calls are waiting for a connection`
       call.end(new RpcError(Status.resourceExhausted, details, { unprocessed: true }))
       return
     }

@@ -99,12 +99,12 @@ class UnaryAttempt implements CallDelegate {
 
   #cancel(): void {
     this.#isCanceled = true
-    this.#call.end(new RpcError(Status.canceled, 'another server has answered'))
+    this.#call.end(new RpcError(Status.canceled, 'another server responded first'))
   }
 
   #messageCountError(): RpcError | undefined {
     if (this.#response !== undefined && this.#messageCount === 1) return undefined
-    const details = `the answer to a unary call holds ${this.#messageCount} messages`
+    const details = `the response to a unary call contains ${this.#messageCount} messages`
     return new RpcError(Status.internal, details)
   }
 

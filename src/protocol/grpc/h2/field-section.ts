@@ -130,7 +130,9 @@ export function validateRequestHeaders({
   if ((pseudoMask & status) !== 0) return ':status in a request'
   if ((pseudoMask & method) === 0) return 'no :method'
   if (headers[':method'] === 'CONNECT') {
-    return (pseudoMask & ~method) === authority ? undefined : 'CONNECT is to an :authority alone'
+    return (pseudoMask & ~method) === authority
+      ? undefined
+      : 'CONNECT must have :authority and neither :scheme nor :path'
   }
   if ((pseudoMask & scheme) === 0) return 'no :scheme'
   if ((pseudoMask & path) === 0) return 'no :path'
@@ -146,8 +148,10 @@ export function validateResponseHeaders({
   violation,
 }: FieldSection): string | undefined {
   if (violation !== undefined) return violation
-  if (pseudoMask !== status) return ':status alone is of answers'
-  return /^\d{3}$/.test(headers[':status'] ?? '') ? undefined : 'a :status that is no number'
+  if (pseudoMask !== status) return 'a response must have :status as its only pseudo-header'
+  return /^\d{3}$/.test(headers[':status'] ?? '')
+    ? undefined
+    : ':status is not a three-digit number'
 }
 
 /** Returns the reason why these trailers are malformed, or undefined if they are valid. */

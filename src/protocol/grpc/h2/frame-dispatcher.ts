@@ -153,7 +153,7 @@ export class FrameDispatcher {
         this.#onWindowUpdate(streamId, bytes, start, end)
         break
       case frameType.pushPromise: // A client cannot push, and our client disables server push.
-        throw protocolError('nobody is to push')
+        throw protocolError('unexpected PUSH_PROMISE')
       default: // Frames of unknown extensions are ignored.
     }
     return !this.#endpoint.isClosed
@@ -161,7 +161,7 @@ export class FrameDispatcher {
 
   #onHeaderBlock(block: HeaderBlock | undefined): void {
     if (block === undefined) return // CONTINUATION frames follow.
-    if ((block.streamId & 1) === 0) throw protocolError('a stream of an even number')
+    if ((block.streamId & 1) === 0) throw protocolError('HEADERS on an even-numbered stream')
     this.#endpoint.onHeaderBlock(block)
   }
 
@@ -174,7 +174,8 @@ export class FrameDispatcher {
     const previous = this.#peerSettings
     this.#peerSettings = applySettings(previous, bytes, start, end)
     const { headerTableBytes, minHeaderTableBytes, isPushEnabled } = this.#peerSettings
-    if (this.#isClient && isPushEnabled) throw protocolError('a server that has itself pushed to')
+    if (this.#isClient && isPushEnabled)
+      throw protocolError('the server set SETTINGS_ENABLE_PUSH to 1')
     if (minHeaderTableBytes !== previous.headerTableBytes) {
       this.#scheduler.setMaxHeaderTableSize(minHeaderTableBytes)
     }
@@ -212,7 +213,7 @@ export class FrameDispatcher {
     if (end - start !== 4) throw frameSizeError('WINDOW_UPDATE', end - start)
     const increment = bytes.readUInt32BE(start) & 0x7fff_ffff
     if (streamId !== 0) this.#streams.onWindowUpdate(streamId, increment)
-    else if (increment === 0) throw protocolError('WINDOW_UPDATE by nothing')
+    else if (increment === 0) throw protocolError('WINDOW_UPDATE with an increment of 0')
     else if (!this.#scheduler.growWindow(increment)) throw flowControlError('the connection')
   }
 }

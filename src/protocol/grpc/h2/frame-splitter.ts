@@ -95,7 +95,7 @@ export class FrameSplitter {
         this.#prefaceBytesRead + end,
       ) !== 0
     ) {
-      throw protocolError('no preface of HTTP/2')
+      throw protocolError('invalid HTTP/2 connection preface')
     }
     this.#prefaceBytesRead += end
     return end

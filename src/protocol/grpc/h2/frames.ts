@@ -74,20 +74,20 @@ export const protocolError = (message: string) =>
   new Http2ConnectionError(errorCode.protocol, message)
 
 export const frameSizeError = (what: string, bytes: number) =>
-  new Http2ConnectionError(errorCode.frameSize, `${what} of ${bytes} bytes`)
+  new Http2ConnectionError(errorCode.frameSize, `invalid size of ${what}: ${bytes} bytes`)
 
 export const flowControlError = (whose: string) =>
-  new Http2ConnectionError(errorCode.flowControl, `the window of ${whose}`)
+  new Http2ConnectionError(errorCode.flowControl, `flow-control window exceeded for ${whose}`)
 
 /** Returns the ENHANCE_YOUR_CALM error for a peer that sends too many of something. */
 export const floodError = (what: string) =>
-  new Http2ConnectionError(errorCode.enhanceYourCalm, `a flood of ${what}`)
+  new Http2ConnectionError(errorCode.enhanceYourCalm, `too many ${what}`)
 
 /** Returns the range of a DATA or HEADERS payload without its padding (RFC 9113 §6.1). */
 export function withoutPadding(flags: number, bytes: Buffer, from: number, end: number) {
   if ((flags & flag.padded) === 0) return { from, end }
   if (from === end) throw frameSizeError('a padded frame', 0)
   const contentEnd = end - (bytes[from] as number)
-  if (contentEnd <= from) throw protocolError('more padding than frame')
+  if (contentEnd <= from) throw protocolError('padding exceeds the frame payload')
   return { from: from + 1, end: contentEnd }
 }

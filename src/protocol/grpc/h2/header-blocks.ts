@@ -64,10 +64,10 @@ export class HeaderBlockReader {
   checkFrameOrder({ type, streamId }: FrameHeader): void {
     const partial = this.#partial
     if (partial === undefined ? type === frameType.continuation : type !== frameType.continuation) {
-      throw protocolError('a header block in pieces')
+      throw protocolError('interrupted header block or unexpected CONTINUATION')
     }
     if (partial !== undefined && streamId !== partial.header.streamId) {
-      throw protocolError('a CONTINUATION of another stream')
+      throw protocolError('CONTINUATION on a different stream')
     }
   }
 
@@ -78,7 +78,7 @@ export class HeaderBlockReader {
     payloadStart: number,
     payloadEnd: number,
   ): HeaderBlock | undefined {
-    if (header.streamId === 0) throw protocolError('HEADERS on no stream')
+    if (header.streamId === 0) throw protocolError('HEADERS on stream 0')
     let { from, end } = withoutPadding(header.flags, bytes, payloadStart, payloadEnd)
     let isSelfDependent = false
     if ((header.flags & flag.priority) !== 0) {

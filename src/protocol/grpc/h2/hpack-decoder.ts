@@ -101,7 +101,7 @@ export class HpackDecoder {
   #readSizeUpdate(block: Buffer, end: number): void {
     const size = this.#readInteger(block, end, 5)
     if (size > this.#maxTableBytes) {
-      throw new HpackError(`a table of ${size} bytes, not ${this.#maxTableBytes}`)
+      throw new HpackError(`dynamic table size ${size} exceeds the limit of ${this.#maxTableBytes}`)
     }
     this.#table.resize(size)
     this.#cache = []
@@ -110,7 +110,7 @@ export class HpackDecoder {
   #readField(block: Buffer, end: number): Field {
     const firstByte = block[this.#offset] as number
     if (firstByte >= 0x80) return this.#table.at(this.#readInteger(block, end, 7))
-    if (isSizeUpdate(firstByte)) throw new HpackError('a change of the table after a field')
+    if (isSizeUpdate(firstByte)) throw new HpackError('dynamic table size update after a field')
     const addsToTable = firstByte >= 0x40
     const index = this.#readInteger(block, end, addsToTable ? 6 : 4)
     const nameOrField = index === 0 ? this.#readString(block, end) : this.#table.at(index)

@@ -100,7 +100,7 @@ export class DynamicTable {
   at(index: number): Field {
     const position = this.#insertedCount - 1 - (index - firstDynamicIndex)
     const field = index < firstDynamicIndex ? staticField(index) : this.#fieldAtPosition(position)
-    if (field === undefined) throw new HpackError(`index ${index} is in no table`)
+    if (field === undefined) throw new HpackError(`invalid table index ${index}`)
     return field
   }
 

@@ -114,7 +114,7 @@ function buildStateMachine(): StateMachine {
 
 function cacheTransition(machine: StateMachine, index: number): number {
   const transition = computeTransition(machine, index >>> 4, index & 15)
-  if (transition === invalidTransition) throw new HpackError('the code for the end of a string')
+  if (transition === invalidTransition) throw new HpackError('EOS symbol in a Huffman-coded string')
   machine.transitions[index] = transition
   return transition
 }
@@ -181,7 +181,7 @@ export function decodeHuffman(bytes: Buffer, start: number, end: number): string
     if ((lowTransition & symbolFlag) !== 0) out[length++] = lowTransition
     state = lowTransition >>> stateShift
   }
-  if (mayEnd[state] === 0) throw new HpackError('a string that ends within a code')
+  if (mayEnd[state] === 0) throw new HpackError('invalid padding in a Huffman-coded string')
   return out.toString('latin1', 0, length)
 }
 

@@ -39,7 +39,7 @@ export function encodeFirstHeaders(fields: readonly HeaderField[]): Buffer {
   let offset = 0
   for (const [name, value] of fields) {
     if (!isValidFieldValue(value))
-      throw new TypeError(`no header field: ${JSON.stringify([name, value])}`)
+      throw new TypeError(`invalid header field: ${JSON.stringify([name, value])}`)
     // These two fields are in the static table, so the encoder would not index them either.
     const isStatic = name === ':method' || name === ':scheme'
     block[offset++] = isStatic || !shouldIndex(name, value) ? 0 : 0x40

@@ -175,7 +175,7 @@ export class ServerConnection implements Http2Endpoint, StreamPolicy {
       return
     }
     if (id <= this.#lastStreamId)
-      throw new Http2ConnectionError(errorCode.streamClosed, 'HEADERS again')
+      throw new Http2ConnectionError(errorCode.streamClosed, 'HEADERS on a closed stream')
     const rejectionCode = this.#rejectionCode(block)
     if (!this.#isRefusing) this.#lastStreamId = id
     if (rejectionCode !== undefined) {
@@ -203,7 +203,7 @@ export class ServerConnection implements Http2Endpoint, StreamPolicy {
 
   /** Priorities are not applied, but the frame is still validated (RFC 9113 §5.3.2). */
   onPriority(id: number, bytes: Buffer, start: number, end: number): void {
-    if (id === 0) throw protocolError('PRIORITY on no stream')
+    if (id === 0) throw protocolError('PRIORITY on stream 0')
     const isSelfDependent = end - start === 5 && (bytes.readUInt32BE(start) & 0x7fff_ffff) === id
     if (end - start === 5 && !isSelfDependent) return
     const code = isSelfDependent ? errorCode.protocol : errorCode.frameSize

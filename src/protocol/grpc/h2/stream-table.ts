@@ -166,7 +166,7 @@ export class StreamTable implements StreamHost {
     payloadStart: number,
     payloadEnd: number,
   ): void {
-    if (id === 0) throw protocolError('DATA on no stream')
+    if (id === 0) throw protocolError('DATA on stream 0')
     const { from, end } = withoutPadding(flags, bytes, payloadStart, payloadEnd)
     const isEnd = (flags & flag.endStream) !== 0
     if (payloadStart === payloadEnd && !isEnd) this.#policy.onEmptyData()

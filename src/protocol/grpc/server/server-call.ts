@@ -251,7 +251,7 @@ const gzipResponseHeaders: HeaderFields = [...grpcResponseHeaders, ['grpc-encodi
 
 /** Returns the error for a client that keeps sending requests without reading the responses. */
 function tooMuchUnreadError(): RpcError {
-  const details = 'too many calls wait for earlier answers to be read'
+  const details = 'too many calls are waiting for the client to read earlier responses'
   return new RpcError(Status.resourceExhausted, details)
 }
 

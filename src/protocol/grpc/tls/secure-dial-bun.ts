@@ -47,7 +47,10 @@ export class SecureDialer {
     if (insecureSkipVerify) return undefined
     if (handshake === undefined) return new Error('no handshake yet')
     // An empty CA list must trust nothing, but Bun falls back to its built-in CAs.
-    if (ca === '') return Object.assign(new Error('nobody is trusted'), { code: unknownIssuerCode })
+    if (ca === '')
+      return Object.assign(new Error('no certificate authority is trusted'), {
+        code: unknownIssuerCode,
+      })
     const { verifyError } = handshake
     // Ignore Bun's host name check, because its rules differ from Go's. The name is checked below.
     if (verifyError !== undefined && verifyError.code !== 'ERR_TLS_CERT_ALTNAME_INVALID')

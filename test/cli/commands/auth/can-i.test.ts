@@ -49,7 +49,7 @@ describeWithEtcd('on a real etcd', () => {
 })
 
 test.each([
-  ['auth can-i delete a', 'auth can-i needs read or write as its first word'],
+  ['auth can-i delete a', 'auth can-i needs read or write as its first argument'],
   ['auth can-i read', 'auth can-i needs one key and at most one range_end'],
 ])('%s', async (words, problem) => {
   const { code, stderr } = await run(words.split(' '))

@@ -50,7 +50,7 @@ test('users and roles that may, by which grants', async () => {
 })
 
 test.each([
-  ['auth who-can delete a', 'auth who-can needs read or write as its first word'],
+  ['auth who-can delete a', 'auth who-can needs read or write as its first argument'],
   ['auth who-can read', 'auth who-can needs one key and at most one range_end'],
 ])('%s', async (words, problem) => {
   const { code, stderr } = await run(words.split(' '))

@@ -195,7 +195,7 @@ test.each([
   await tsctl(...words)
   await writeFile(done, '\n')
   expect(await editing).toEqual({
-    said: '7 0 written, 0 deleted\nError: 1 key was changed meanwhile and is kept: app/a',
+    said: '7 0 written, 0 deleted\nError: 1 key was modified concurrently and skipped: app/a',
     kept: 'mine',
   })
   expect(await tsctl('get', 'app/a')).toBe(value)

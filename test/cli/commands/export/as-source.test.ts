@@ -99,7 +99,7 @@ describe.each(['jsonl', 'yaml', 'folder', 'wide'])('an export as %s', (kind) => 
   })
 
   test('refuses what it cannot know', async () => {
-    const unknown = /^1 \| Error: .* is an export of "app", and does not say what is in "other"$/
+    const unknown = /^1 \| Error: .* is an export of "app", and does not cover "other"$/
     expect(await tsctl('ls', 'other', ...from())).toMatch(unknown)
     expect(await tsctl('diff', 'other', ...from())).toMatch(unknown)
     expect(await tsctl('rollback', 'other', ...from(), '--prune', '--yes')).toMatch(unknown)

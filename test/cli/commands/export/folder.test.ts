@@ -186,7 +186,7 @@ describe('an export into a folder', () => {
     const { code, stderr } = await run(['export', '--from', from, '--to-dir', folder])
     expect([code, stderr]).toEqual([
       1,
-      'Error: these are 100001 keys, and a folder has room for 100000: export them into one file\n',
+      'Error: these are 100001 keys, and a folder has room for 100000: export them to a single file\n',
     ])
     expect(await systemFiles.exists(folder)).toBe(false)
   })

@@ -82,7 +82,7 @@ test('a namespace in an order that can be applied, without what controllers make
   const { code, stderr, documents } = await exported('--namespace', 'shop')
   expect([code, stderr]).toEqual([
     0,
-    '3 objects are left out: Kubernetes creates them again from the others\n',
+    '3 objects are omitted: Kubernetes recreates them from the other objects\n',
   ])
   expect(documents.map(({ kind, metadata: { name } }) => `${kind} ${name}`)).toEqual([
     ...['Namespace shop', 'ConfigMap c', 'Deployment web', 'Gizmo one', 'Gizmo one'],

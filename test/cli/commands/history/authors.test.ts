@@ -83,5 +83,5 @@ test('without authentication the log names nobody, and says so', async () => {
   await server.stop()
   const { stdout, stderr } = await run(['history', 'a', '--who', '--from', server.dataDir])
   expect(`${stdout}`).not.toContain(' by ')
-  expect(stderr).toContain('names no user: authentication was off')
+  expect(stderr).toContain('records no users: authentication was disabled')
 })

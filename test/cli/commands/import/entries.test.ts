@@ -121,11 +121,11 @@ test.each<[string, string, string]>([
   ['a set', 'a: !!set {x, y}', 'line 1: import cannot store a value tagged !!set'],
   ['an unknown anchor', 'a: 1\nb: *x', 'line 2: '],
   ['an anchor within itself', 'a: &x\n  b: *x', 'contains itself'],
-  ['a merge of text', 'a:\n  <<: 1', 'line 2: what << merges must have names'],
+  ['a merge of text', 'a:\n  <<: 1', 'line 2: the value of << must be a mapping'],
   ['a name that is a list', '? [a, b]\n: 1', 'line 1: a name must be text'],
   ['aliases that grow beyond measure', grown(), 'its aliases repeat more than'],
   ['a comment that YAML does not know', '{a: 1, // x\n b: 2}', 'line 1: a comment begins with #'],
-  ['no base64', 'a: !!binary "-"', 'line 1: it is not base64'],
+  ['no base64', 'a: !!binary "-"', 'line 1: the value is not base64'],
   [
     'JSON that was cut',
     '{"a":1,\n"b":{"c":',
@@ -146,9 +146,9 @@ test.each<[string, string, string]>([
 
 test.each<[string, string, string]>([
   ['text behind a quote', 'A=1\nH="a"b\nC="d"', 'line 2: unexpected b after the quote'],
-  ['a quote without end', 'A=1\nB="c\n', 'line 2: the quote does not end'],
+  ['a quote without end', 'A=1\nB="c\n', 'line 2: missing closing quote'],
   ['a name that is there twice', 'A=1\nA=2', 'line 2: the name "A" appears twice'],
-  ['something else', 'A=1\n[b]', 'line 2: it is not NAME=VALUE'],
+  ['something else', 'A=1\n[b]', 'line 2: expected NAME=VALUE'],
 ])('variables with %s: refused with the line', async (_what, text, problem) => {
   await expect(stored(text, '.env')).rejects.toThrow(problem)
 })

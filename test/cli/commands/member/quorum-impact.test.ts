@@ -99,7 +99,10 @@ test('a person is asked, and a no changes nothing; a script and etcdctl are not'
     .map((line) => JSON.parse(line))
   const { id } = added.find(({ isLearner }) => isLearner)
   const removed = await typed(['member', 'remove', id], '')
-  expect(removed).toEqual({ code: 0, asked: 'It has no vote: the majority stays\n' })
+  expect(removed).toEqual({
+    code: 0,
+    asked: 'This member does not vote, so the quorum is unchanged\n',
+  })
   const sure = ['member', 'add', 'c', `--peer-urls=http://127.0.0.1:${another}`, '--yes']
   expect(await typed(sure, '')).toEqual({ code: 0, asked: '' })
 })

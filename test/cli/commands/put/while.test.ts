@@ -33,7 +33,7 @@ test('a key that is lost is written again while the command goes on', async () =
   await tsctl('wait', 'w/2')
   const [lease = ''] = /[0-9a-f]{16}/.exec(await tsctl('lease', 'list')) ?? []
   await tsctl('lease', 'revoke', lease)
-  await registered.shows(/w\/2 is gone; it will be written again\nw\/2 was restored\n/)
+  await registered.shows(/w\/2 was deleted; writing it again\nw\/2 was restored\n/)
   expect(await tsctl('get', 'w/2', '--print-value-only')).toBe('0 | here')
   registered.interrupt('SIGTERM')
   expect(await registered.code).toBe(128 + 15)

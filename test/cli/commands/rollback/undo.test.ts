@@ -94,7 +94,7 @@ test('a command whose old values cannot be kept does its work, and says so', asy
   const got = await tsctl(['del', 'app/', '--prefix'], { XDG_STATE_HOME: '/dev/null' })
   expect(got).toMatchObject({ code: 0, text: '2\n' })
   expect(got.stderr).toMatch(
-    /^the old values could not be saved here \(.*\): the undo works only until the next compaction/m,
+    /^the old values could not be saved locally \(.*\): the undo works only until the next compaction/m,
   )
   expect(undoIn(got)).toMatch(/^tsctl --context here rollback --changes \d+$/)
 })

@@ -31,7 +31,7 @@ test.each([
   ['jwt', 'sign-method is missing'],
   ['jwt,sign-method', 'sign-method is not of the form name=value'],
   ['jwt,sign-method=a=b', 'sign-method=a=b is not of the form name=value'],
-  ['jwt,sign-method=RS256,sign-method=RS256', 'an option is given twice'],
+  ['jwt,sign-method=RS256,sign-method=RS256', 'an option is specified twice'],
   ['jwt,sign-method=RS256,key=k', 'unknown option key'],
   ['jwt,sign-method=RS256,ttl=5', 'time: missing unit in duration "5"'],
 ])('%j is refused: %s', (text, message) => {

@@ -95,7 +95,9 @@ test.each([
   'peer-transport-security: {crl-file: a.crl}',
   'PeerTLSInfo: {AllowedCN: a}',
 ])('%s was written to keep somebody out, so it is refused', (content) => {
-  expect(() => readConfigFile(content)).toThrow('is not a setting, so it guards nothing')
+  expect(() => readConfigFile(content)).toThrow(
+    'is not a known TLS setting and would not be enforced',
+  )
 })
 
 test('a file with nothing in it sets nothing', () => {
@@ -106,8 +108,8 @@ test.each([
   ['name: [', 'error converting YAML to JSON: '],
   ['- name', 'invalid the file: not a mapping'],
   ['peer-transport-security: on', 'invalid peer-transport-security: not a mapping'],
-  ['name: {m1: m2}', 'invalid name in the configuration file: not a text'],
-  ['log-outputs: [{a: b}]', 'invalid log-outputs in the configuration file: not a text'],
+  ['name: {m1: m2}', 'invalid name in the configuration file: not a string'],
+  ['log-outputs: [{a: b}]', 'invalid log-outputs in the configuration file: not a string'],
 ])('%j is refused', (content, message) => {
   expect(() => readConfigFile(content)).toThrow(message)
 })

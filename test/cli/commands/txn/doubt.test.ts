@@ -7,8 +7,11 @@ import { run } from '../../framework/run.js'
 test.each([
   ['val("k") = "v"', undefined],
   ['val(`k`) = `a "b" c`', undefined],
-  ['val("k") = "v" ver("k") = "1"', 'a line has one comparison; this is ignored: ver("k") = "1"'],
-  ['val(“k”) = “v”', 'typographic quotes do not quote; use "'],
+  [
+    'val("k") = "v" ver("k") = "1"',
+    'only one comparison is allowed per line; ignoring: ver("k") = "1"',
+  ],
+  ['val(“k”) = “v”', 'typographic quotes are treated as text; use "'],
   ['val("“k”") = "v"', undefined],
   ['nonsense', undefined],
 ])('a comparison: %s', (line, doubt) => {
@@ -19,10 +22,10 @@ test.each([
   ['put a b', ['a', 'b'], undefined],
   ['put a "it\'s “b” c"', ['a', "it's “b” c"], undefined],
   ["put a it's", ['a', "it's"], undefined],
-  ['put a b c d', ['a', 'b', 'c', 'd'], 'put takes one value; this is ignored: c d'],
-  ['put a "b c', ['a', 'b', 'c'], 'a quote is not closed, and is ignored'],
-  ["del 'a b", ['a', 'b'], 'a quote is not closed, and is ignored'],
-  ['put a “b', ['a', '“b'], 'typographic quotes do not quote; use "'],
+  ['put a b c d', ['a', 'b', 'c', 'd'], 'put takes one value; ignoring: c d'],
+  ['put a "b c', ['a', 'b', 'c'], 'ignoring an unclosed quote'],
+  ["del 'a b", ['a', 'b'], 'ignoring an unclosed quote'],
+  ['put a “b', ['a', '“b'], 'typographic quotes are treated as text; use "'],
   ['get a b', ['a', 'b'], undefined],
 ])('a request: %s', (line, args, doubt) => {
   expect(operationWarning(line, args)).toBe(doubt)
@@ -46,8 +49,8 @@ describe('a file', () => {
       expect(requests[1]).toEqual(requests[0])
       expect([code, stderr]).toEqual([
         0,
-        'txn, line 1: a line has one comparison; this is ignored: x\n' +
-          'txn, line 3: put takes one value; this is ignored: c\n',
+        'txn, line 1: only one comparison is allowed per line; ignoring: x\n' +
+          'txn, line 3: put takes one value; ignoring: c\n',
       ])
     },
   )
@@ -73,6 +76,6 @@ describe('a file', () => {
 
   test('is not needed: flags are looked at, too', async () => {
     const { stderr } = await given('', '--then', 'put a b c')
-    expect(stderr).toBe('txn: put takes one value; this is ignored: c\n')
+    expect(stderr).toBe('txn: put takes one value; ignoring: c\n')
   })
 })

@@ -97,8 +97,8 @@ test('the page needs no token, holds no data, and runs nothing but itself', asyn
 
 test('without --write there is no way to change anything', async () => {
   const intent = { what: 'put', key: 'a', value: '1', revision: 0 } as const
-  await expect(page.ask('plan', intent)).rejects.toThrow('this screen is read-only')
-  await expect(page.ask('write', { plan: 1 })).rejects.toThrow('this screen is read-only')
+  await expect(page.ask('plan', intent)).rejects.toThrow('this session is read-only')
+  await expect(page.ask('write', { plan: 1 })).rejects.toThrow('this session is read-only')
 })
 
 test('a browser is opened where somebody sits in front of one', () => {

@@ -21,7 +21,7 @@ test('one late answer is no failure, two in a row are', () => {
   const seen = looks.map(([now = well, before]) => summarizeHealth([now], before && [before]))
   expect(seen.map(({ state }) => state)).toEqual(['good', 'worse', 'bad', 'good', 'bad', 'worse'])
   expect(seen[1]).toMatchObject({
-    verdict: 'no answer yet from m7',
+    verdict: 'no response yet from m7',
     // The figures are from before, and an answer time would be made up.
     members: [{ size: 9, roundTripMs: undefined, problem: undefined, warnings: [] }],
   })

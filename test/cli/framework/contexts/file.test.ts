@@ -40,7 +40,7 @@ test('an older code page is refused with its line', async () => {
   using contexts = await withContexts(Buffer.from('current: a\n# für\n', 'latin1'))
   const { error } = await dialled(contexts)
   expect(error).toBe(
-    `Error: ${contexts.file} is not UTF-8 text: it seems to be in an older code page (see ` +
+    `Error: ${contexts.file} is not UTF-8 text: it seems to use a legacy code page (see ` +
       `line 2); save it as UTF-8`,
   )
 })
@@ -61,7 +61,7 @@ test.each([
   [
     'current: a\ncontexts:\n  a:\n    endpoints: x:1\n    readOnly: yes\n',
     5,
-    'readOnly: it must be true or false',
+    'readOnly: must be true or false',
   ],
   [
     'current: a\ncontexts:\n  a:\n    endpoints: x:1\n    dialTimeout: 5\n',
@@ -71,12 +71,12 @@ test.each([
   [
     'current: a\ncontexts:\n  a:\n    endpoints: x:1\n    password: [SECRET]\n',
     5,
-    'password: it must be a single text',
+    'password: must be a single value',
   ],
   [
     'current: a\ncontexts:\n  a:\n    endpoints: x:1\n    readOnly: true\n    read-only: false\n',
     6,
-    'this appears twice',
+    'this field appears twice',
   ],
 ])('%j has its mistake in line %i', async (content, line, what) => {
   using contexts = await withContexts(content)
@@ -102,7 +102,7 @@ contexts:
   expect(await dialled(contexts)).toMatchObject({ endpoints: ['x:1'] })
   const shown = await contexts.run(['context', 'show'])
   expect(`${shown.stdout}`).toBe('name: a\nendpoints: [x:1]\n')
-  expect(shown.stderr).toBe('not known to this version: proxy (line 6)\n')
+  expect(shown.stderr).toBe('fields unknown to this version: proxy (line 6)\n')
   await contexts.run(['context', 'set', 'a', '--user', 'u'])
   expect(contexts.text()).toBe(`${text}    user: u\n`)
 })

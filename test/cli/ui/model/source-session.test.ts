@@ -557,6 +557,6 @@ test('a backup goes on, and forgets, while it is looked at', async () => {
   expect([await value(), await value(old)]).toEqual(['4', '2'])
   await run('backup', 'prune', folder, '--keep-for', '1m')
   expect(await words()).toEqual(['3 → 4', '3'])
-  await expect(value(old)).rejects.toThrow('the oldest that is left is')
+  await expect(value(old)).rejects.toThrow('the oldest available revision is')
   await rm(folder, { recursive: true })
 })

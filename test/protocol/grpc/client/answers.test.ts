@@ -75,7 +75,7 @@ const cases: Record<string, [(stream: ServerHttp2Stream) => void, number, string
   'no message': [
     (s) => s.respond({ ...ok, 'grpc-status': '0' }, { endStream: true }),
     13,
-    'the answer to a unary call holds 0 messages',
+    'the response to a unary call contains 0 messages',
   ],
   'two messages': [
     (s) => {
@@ -84,7 +84,7 @@ const cases: Record<string, [(stream: ServerHttp2Stream) => void, number, string
       s.end(Buffer.concat([frameMessage(hello), frameMessage(hello)]))
     },
     13,
-    'the answer to a unary call holds 2 messages',
+    'the response to a unary call contains 2 messages',
   ],
   'a reset': [
     (s) => s.close(constants.NGHTTP2_INTERNAL_ERROR),

@@ -112,7 +112,10 @@ describe('what ends the connection', () => {
       [frameBytes(headers, { stream: 1, flags: 4, payload: Buffer.from([0xff, 0xff]) })],
       code.compression,
     ],
-    'more padding than frame': [[...open, data(1, Buffer.from([5, 1]), 8)], code.protocol],
+    'padding exceeds the frame payload': [
+      [...open, data(1, Buffer.from([5, 1]), 8)],
+      code.protocol,
+    ],
     'PRIORITY on stream 0': [[frameBytes(priority, { payload: Buffer.alloc(5) })], code.protocol],
     'RST_STREAM on an idle stream': [[number(reset, 1, 8)], code.protocol],
     'RST_STREAM on stream 0': [[number(reset, 0, 8)], code.protocol],

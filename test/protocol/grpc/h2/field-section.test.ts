@@ -66,9 +66,13 @@ describe('a request is malformed', () => {
     [
       'that connects, with a path',
       [[':method', 'CONNECT'], authority, path],
-      'CONNECT is to an :authority alone',
+      'CONNECT must have :authority and neither :scheme nor :path',
     ],
-    ['that connects to nobody', [[':method', 'CONNECT']], 'CONNECT is to an :authority alone'],
+    [
+      'that connects to nobody',
+      [[':method', 'CONNECT']],
+      'CONNECT must have :authority and neither :scheme nor :path',
+    ],
   ]
   test.each(cases)('%s', (_name, fields, fault) => {
     expect(validateRequestHeaders(sectionOf(fields))).toBe(fault)

@@ -157,7 +157,7 @@ describe('HpackDecoder', () => {
     ['index 0', '80'],
     ['an index behind the static table, when nothing is there', 'be'],
     ['the name of such an index', '7e 01 61'],
-    ['a change of the table after a field', '82 20'],
+    ['dynamic table size update after a field', '82 20'],
     ['such a change that could be taken for a field', '82 21 01 61'],
     ['a table larger than allowed', '3f e2 1f'], // 4097
     ['a number without end', 'ff 80 80 80 80 80 80 80 80 80 80 00'],
