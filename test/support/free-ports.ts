@@ -9,7 +9,7 @@ import { once } from 'node:events'
 import net from 'node:net'
 
 const portMin = 10_000
-/** Clusters of the library begin here (server/library/ports.ts). */
+/** Clusters of the library begin here (sdk/test-server/ports.ts). */
 const portEnd = 20_000
 
 /** So that those who run side by side seldom meet. */

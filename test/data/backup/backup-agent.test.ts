@@ -1,4 +1,4 @@
-// follower.test.ts: a backup holds what the cluster held at every revision, whatever became of the
+// backup-agent.test.ts: a backup holds what the cluster held at every revision, whatever became of the
 // follower, its disk, its connection and the cluster meanwhile.
 import { expect, test } from 'vitest'
 import type { Connection } from '../../../src/connection/connect.js'

@@ -1,4 +1,4 @@
-// time-word.test.ts: the times behind an `@`, in a zone with summer time.
+// time-spec.test.ts: the times behind an `@`, in a zone with summer time.
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import {
   formatLocalTime,

@@ -1,4 +1,4 @@
-// on-disk.test.ts: what the package offers to programs, from a server to a file and back to one.
+// public-api.test.ts: what the package offers to programs, from a server to a file and back to one.
 import { expect, test } from 'vitest'
 import {
   restoreSnapshot,

@@ -1,4 +1,4 @@
-// frame.test.ts: messages in frames, cut at every offset and one byte at a time.
+// message-framing.test.ts: messages in frames, cut at every offset and one byte at a time.
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import {

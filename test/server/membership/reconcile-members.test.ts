@@ -1,4 +1,4 @@
-// settled-members.test.ts: the newest .snap file and the log behind it say who is a member, the
+// reconcile-members.test.ts: the newest .snap file and the log behind it say who is a member, the
 // database only what else is known of them.
 import { expect, test } from 'vitest'
 import {

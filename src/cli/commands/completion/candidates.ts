@@ -146,7 +146,7 @@ const separator = '/'.charCodeAt(0)
  *     /ap        /app/              (not the million keys under it)
  *     /app/m     /app/mode  /app/more/
  *
- * `NameSearch` skips over prefixes with many keys and probes several ranges at once, so this takes
+ * `ListingPlanner` skips over prefixes with many keys and probes several ranges at once, so this takes
  * only a few small requests to one member, however many keys there are.
  */
 export async function completeKey(

@@ -1,4 +1,4 @@
-// seen-keys.test.ts: no key that comes twice is missed, and hardly any other is taken for one.
+// key-bloom-filter.test.ts: no key that comes twice is missed, and hardly any other is taken for one.
 import { expect, test } from 'vitest'
 import { KeyBloomFilter } from '../../../../src/cli/commands/import/key-bloom-filter.js'
 
