@@ -83,9 +83,8 @@ export async function benchServerLoad({ print }: BenchContext): Promise<void> {
         theirs.generatorUtilization,
       ]),
     )
-    print(
-      `  (the load generator itself was busy ${(generatorUtilization * 100).toFixed(0)} % of the time)`,
-    )
+    const busyPercent = (generatorUtilization * 100).toFixed(0)
+    print(`  (the load generator itself was busy ${busyPercent} % of the time)`)
   }
 }
 

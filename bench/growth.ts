@@ -83,9 +83,8 @@ export async function benchGrowth({ dir, hasEtcd, print }: BenchContext): Promis
       for (const tempPath of [file, dataDir]) rmSync(tempPath, { recursive: true })
     }
     const sizesText = sizes.map((size) => size.toLocaleString('en')).join(', ')
-    print(
-      `a tenth of ${sizesText} keys on ${kind.program.name}, and the peak memory at the largest size`,
-    )
+    const workload = `a tenth of ${sizesText} keys on ${kind.program.name}`
+    print(`${workload}, and the peak memory at the largest size`)
     for (const label of resultsBySize[0]?.keys() ?? []) {
       print(
         formatGrowth(

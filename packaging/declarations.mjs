@@ -16,26 +16,26 @@ import { entryPoints } from './entry-points.mjs'
 
 /** Writes the declarations into `outdir`. @throws Error when tsc fails */
 export function writeDeclarations({ root, outdir }) {
-  const all = `${outdir}.all`
-  declareAll(root, all)
+  const allDir = `${outdir}.all`
+  emitAllDeclarations(root, allDir)
   fs.rmSync(outdir, { recursive: true, force: true })
   const entryFiles = Object.values(entryPoints).map(({ source }) => declarationOf(source))
   // The loop also visits the entries that it adds to the set.
-  const needed = new Set(entryFiles)
-  for (const name of needed) {
-    const text = selfContained(fs.readFileSync(path.join(all, name), 'utf8'))
+  const reachableFiles = new Set(entryFiles)
+  for (const name of reachableFiles) {
+    const text = makeSelfContained(fs.readFileSync(path.join(allDir, name), 'utf8'))
     for (const [, id] of text.matchAll(/(?:from |import\()["'](\.[^"']+)\.js["']/g)) {
-      needed.add(path.join(path.dirname(name), `${id}.d.ts`))
+      reachableFiles.add(path.join(path.dirname(name), `${id}.d.ts`))
     }
     write(path.join(outdir, name), text)
   }
   for (const [name, { source }] of Object.entries(entryPoints)) {
-    const inside = declarationOf(source).replace(/\.d\.ts$/, '.js')
-    if (inside !== `${name}.js`) write(path.join(outdir, `${name}.d.ts`), reexport(inside))
+    const innerPath = declarationOf(source).replace(/\.d\.ts$/, '.js')
+    if (innerPath !== `${name}.js`) write(path.join(outdir, `${name}.d.ts`), reexport(innerPath))
     write(path.join(outdir, `${name}.d.mts`), reexport(`${name}.js`))
   }
   write(path.join(outdir, 'package.json'), '{ "type": "commonjs" }\n')
-  fs.rmSync(all, { recursive: true })
+  fs.rmSync(allDir, { recursive: true })
 }
 
 const declarationOf = (source) => path.relative('src', source).replace(/\.ts$/, '.d.ts')
@@ -47,7 +47,7 @@ function write(file, text) {
 }
 
 /** Emits the declarations without type checking, which `npm run check` does. */
-function declareAll(root, outDir) {
+function emitAllDeclarations(root, outDir) {
   const tsc = path.join(root, 'node_modules', 'typescript', 'bin', 'tsc')
   const sources = Object.values(entryPoints).map(({ source }) => path.join(root, source))
   const project = path.join(path.dirname(outDir), 'types.tsconfig.json')
@@ -67,15 +67,16 @@ const codec = `export interface MessageFns<T> {
 }
 `
 
-function selfContained(text) {
-  const own = text
+function makeSelfContained(text) {
+  const stripped = text
     .replace(/^export declare const (\w+): MessageFns<\1>;\n/gm, '')
     .replace(/^(export )?interface MessageFns<.*?^}\n/gms, codec)
     .replace(/^import \{ Binary(Reader|Writer) \} from .*;\n/gm, '')
     .replace(/^import .* from ['"](?!\.).*;$/gm, '// @ts-ignore\n$&')
-  const disposable = own.includes('[Symbol.asyncDispose]')
+  const disposable = stripped.includes('[Symbol.asyncDispose]')
   const library = disposable ? '/// <reference lib="esnext.disposable" />\n' : ''
-  if (!/\bBuffer\b/.test(own)) return `${library}${own}`
+  if (!/\bBuffer\b/.test(stripped)) return `${library}${stripped}`
   const types = '// @ts-ignore\n/// <reference types="node" />'
-  return `${library}${types}\n// @ts-ignore\nimport type { Buffer } from 'node:buffer';\n${own}`
+  const bufferImport = "// @ts-ignore\nimport type { Buffer } from 'node:buffer';"
+  return `${library}${types}\n${bufferImport}\n${stripped}`
 }

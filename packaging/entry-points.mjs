@@ -37,7 +37,7 @@ const worker = 'src/sdk/test-server/worker.ts'
  * test runner.
  */
 export const peerDependenciesExternal = {
-  name: 'users-packages',
+  name: 'peer-dependencies-external',
   setup(context) {
     context.onResolve({ filter: /^(etcd3|vitest)$/ }, ({ path: name }) => {
       return { path: name, external: true }

@@ -29,8 +29,9 @@ export async function licenses() {
     const folder = /^(.*node_modules\/(?:@[^/]+\/)?[^/]+)\//.exec(file)?.[1]
     if (folder !== undefined) folders.set(folder, [...(folders.get(folder) ?? []), file])
   }
-  const parts = [...folders].sort().map(([folder, used]) => licenseOf(folder, used))
-  return `tsctl contains parts of these packages.\n\n${parts.join(`\n\n${'-'.repeat(78)}\n\n`)}\n`
+  const sections = [...folders].sort().map(([folder, usedFiles]) => licenseOf(folder, usedFiles))
+  const separator = `\n\n${'-'.repeat(78)}\n\n`
+  return `tsctl contains parts of these packages.\n\n${sections.join(separator)}\n`
 }
 
 async function bundledFiles() {
@@ -49,16 +50,21 @@ async function bundledFiles() {
     metafile: true,
     logLevel: 'warning',
   })
-  const used = Object.values(metafile.outputs).flatMap(({ inputs }) => Object.entries(inputs))
-  const names = used.filter(([, { bytesInOutput }]) => bytesInOutput > 0).map(([name]) => name)
+  const bundledInputs = Object.values(metafile.outputs).flatMap(({ inputs }) =>
+    Object.entries(inputs),
+  )
+  const names = bundledInputs
+    .filter(([, { bytesInOutput }]) => bytesInOutput > 0)
+    .map(([name]) => name)
   return [...new Set(names)].sort()
 }
 
-function licenseOf(folder, used) {
+function licenseOf(folder, usedFiles) {
   const read = (file) => fs.readFileSync(path.join(root, file), 'utf8')
   const { name, version, license } = JSON.parse(read(`${folder}/package.json`))
-  const file = fs.readdirSync(path.join(root, folder)).find((each) => /^licen[cs]e/i.test(each))
-  const text = file === undefined ? headsOf(used.map(read)) : read(`${folder}/${file}`).trim()
+  const file = fs.readdirSync(path.join(root, folder)).find((entry) => /^licen[cs]e/i.test(entry))
+  const text =
+    file === undefined ? copyrightHeaders(usedFiles.map(read)) : read(`${folder}/${file}`).trim()
   if (text === '') throw new Error(`${name} ${version} is bundled but has no license text`)
   return `${name} ${version}: ${license}\n\n${text}`
 }
@@ -67,9 +73,9 @@ function licenseOf(folder, used) {
  * Returns the header comments that contain a copyright notice, for a package without a license
  * file.
  */
-function headsOf(texts) {
-  const heads = texts.map((text) => /^(\/\/.*\n)+/.exec(text)?.[0].trim() ?? '')
-  return [...new Set(heads)].filter((head) => head.includes('Copyright')).join('\n\n')
+function copyrightHeaders(texts) {
+  const headers = texts.map((text) => /^(\/\/.*\n)+/.exec(text)?.[0].trim() ?? '')
+  return [...new Set(headers)].filter((header) => header.includes('Copyright')).join('\n\n')
 }
 
 if (process.argv[1] === import.meta.filename) process.stdout.write(await licenses())

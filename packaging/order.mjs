@@ -34,17 +34,17 @@ const commands = [
  */
 export async function codeOrders(executable, folder) {
   const env = { HOME: folder, PATH: process.env.PATH ?? '' }
-  const listening = ['--listen-client-urls=http://127.0.0.1:0', '--listen-peer-urls=']
-  const words = ['server', '--data-dir=', '--log-level=error', ...listening]
-  const server = spawn(executable, words, { env, stdio: ['ignore', 'pipe', 'inherit'] })
+  const listenFlags = ['--listen-client-urls=http://127.0.0.1:0', '--listen-peer-urls=']
+  const args = ['server', '--data-dir=', '--log-level=error', ...listenFlags]
+  const server = spawn(executable, args, { env, stdio: ['ignore', 'pipe', 'inherit'] })
   const stopped = once(server, 'exit')
   try {
     const [line] = await Promise.race([once(server.stdout, 'data'), stopped])
     const ETCDCTL_ENDPOINTS = String(line).trim().split(' ').at(-1)
-    return commands.map((command, at) => {
-      const file = path.join(folder, `${at}.order`)
-      const noting = { ...env, ETCDCTL_ENDPOINTS, BUN_BYTECODE_ORDER_OUT: file }
-      execFileSync(executable, command.split(' '), { env: noting, timeout: 60_000 })
+    return commands.map((command, index) => {
+      const file = path.join(folder, `${index}.order`)
+      const recordingEnv = { ...env, ETCDCTL_ENDPOINTS, BUN_BYTECODE_ORDER_OUT: file }
+      execFileSync(executable, command.split(' '), { env: recordingEnv, timeout: 60_000 })
       return file
     })
   } finally {

@@ -11,19 +11,19 @@ const folder = path.join(root, 'src/cli/ui/web')
 /** These targets support a browser that has not been updated for two years. */
 const target = ['chrome120', 'firefox121', 'safari17']
 
-async function pageText() {
+async function buildAssetsModule() {
   const options = { absWorkingDir: root, bundle: true, minify: true, write: false, target }
-  const built = async (name, more = {}) => {
+  const bundleFile = async (name, overrides = {}) => {
     const { outputFiles } = await build({
       ...options,
-      ...more,
+      ...overrides,
       entryPoints: [path.join(folder, name)],
       legalComments: 'none',
     })
     return outputFiles[0].text
   }
   const jsx = { jsx: 'automatic', jsxImportSource: 'preact', format: 'iife' }
-  const [script, style] = await Promise.all([built('main.tsx', jsx), built('style.css')])
+  const [script, style] = await Promise.all([bundleFile('main.tsx', jsx), bundleFile('style.css')])
   const html = fs.readFileSync(path.join(folder, 'index.html'), 'utf8')
   // Inline the CSS, because a separate style sheet would delay the first paint by one request.
   const sheet = `const sheet = new CSSStyleSheet()
@@ -34,10 +34,10 @@ async function pageText() {
 
 /** An esbuild plugin that replaces the web UI's assets module with the bundled strings. */
 export const embeddedPage = {
-  name: 'page-inside',
+  name: 'embedded-page',
   setup(context) {
     context.onLoad({ filter: /[\\/]web[\\/]assets\.ts$/ }, async () => {
-      return { contents: await pageText(), loader: 'js' }
+      return { contents: await buildAssetsModule(), loader: 'js' }
     })
   },
 }

@@ -10,7 +10,7 @@ import { root } from './options.mjs'
  * Redirects output to standard error, because `npm pack` prints the name of the tarball on standard
  * output.
  */
-const quietly = { stdio: ['inherit', 2, 2] }
+const outputToStderr = { stdio: ['inherit', 2, 2] }
 
 /**
  * Installs the dependencies in package-lock.json. It does nothing if they are up to date, or if
@@ -26,14 +26,14 @@ export function ensureInstalled() {
   // --ignore-scripts keeps this package's own scripts from building what the caller is about to
   // build. --no-global overrides the setting inherited from `npm install --global` with a git URL.
   const options = ['--ignore-scripts', '--no-global', '--no-audit', '--no-fund']
-  run('npm', ['ci', ...options, '--loglevel=error'], quietly)
+  run('npm', ['ci', ...options, '--loglevel=error'], outputToStderr)
 }
 
 /** Builds dist/ unless it is newer than all of its sources. */
 export function ensureBuilt() {
-  if (newest(path.join(root, 'dist')) > newestSource()) return
+  if (newestMtimeMs(path.join(root, 'dist')) > newestSourceMtimeMs()) return
   console.error('building ...')
-  run(process.execPath, [path.join(root, 'packaging/build.mjs')], quietly)
+  run(process.execPath, [path.join(root, 'packaging/build.mjs')], outputToStderr)
 }
 
 /**
@@ -42,13 +42,13 @@ export function ensureBuilt() {
  * clone twice, and with `npm install --global` it does so without installing the dependencies.
  */
 export async function ensurePackaged() {
-  dropLinkToClone()
+  replaceLinkToClone()
   ensureInstalled()
   ensureBuilt()
   // `npm ci` sets up a development checkout, which needs only the build.
   if (process.env.npm_command === 'ci') return
   const licensesFile = path.join(root, 'dist/LICENSES.txt')
-  if (newest(licensesFile) > newestSource()) return
+  if (newestMtimeMs(licensesFile) > newestSourceMtimeMs()) return
   const { writeDeclarations } = await import('./declarations.mjs')
   writeDeclarations({ root, outdir: path.join(root, 'dist/types') })
   const { licenses } = await import('./licenses.mjs')
@@ -85,7 +85,7 @@ function renameScript(from, to) {
  * clone into the global packages, unpacks the package through that link, and then deletes the
  * clone. Replacing the link with a folder makes npm unpack the package in the right location.
  */
-function dropLinkToClone() {
+function replaceLinkToClone() {
   const { _PACOTE_NO_PREPARE_: isClone, npm_config_global_prefix: prefix = '' } = process.env
   if (isClone === undefined || process.env.npm_config_global !== 'true') return
   for (const folder of ['lib/node_modules', 'node_modules']) {
@@ -97,9 +97,9 @@ function dropLinkToClone() {
   }
 }
 
-function newestSource() {
+function newestSourceMtimeMs() {
   const sources = ['src', 'packaging', 'package.json', 'tsconfig.json']
-  return Math.max(...sources.map((each) => newest(path.join(root, each))))
+  return Math.max(...sources.map((source) => newestMtimeMs(path.join(root, source))))
 }
 
 export function run(command, args, options = {}) {
@@ -107,9 +107,12 @@ export function run(command, args, options = {}) {
 }
 
 /** Returns the newest modification time of any file at or under a path, or 0 if there is none. */
-function newest(at) {
-  if (!fs.existsSync(at)) return 0
-  const stats = fs.statSync(at)
+function newestMtimeMs(location) {
+  if (!fs.existsSync(location)) return 0
+  const stats = fs.statSync(location)
   if (!stats.isDirectory()) return stats.mtimeMs
-  return Math.max(0, ...fs.readdirSync(at).map((name) => newest(path.join(at, name))))
+  return Math.max(
+    0,
+    ...fs.readdirSync(location).map((name) => newestMtimeMs(path.join(location, name))),
+  )
 }

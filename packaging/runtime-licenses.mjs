@@ -8,7 +8,7 @@ import path from 'node:path'
 const github = 'https://github.com'
 
 /** The libraries, grouped by SPDX license identifier. */
-const parts = {
+const librariesByLicense = {
   MIT: [
     [`bun`, `${github}/oven-sh/bun`],
     [`brotli`, `${github}/google/brotli`],
@@ -50,14 +50,15 @@ const parts = {
 export function runtimeLicenses({ texts, version }) {
   const text = (id) =>
     JSON.parse(fs.readFileSync(path.join(texts, 'licenses', `${id}.json`), 'utf8')).licenseText
-  const sections = Object.entries(parts).map(([id, libraries]) => {
-    const lines = libraries.map(([name, address]) => `  ${name}: ${address}`)
+  const sections = Object.entries(librariesByLicense).map(([id, libraries]) => {
+    const lines = libraries.map(([name, url]) => `  ${name}: ${url}`)
     return `${id}\n\n${lines.join('\n')}\n\n${text(id).trim()}`
   })
-  return `${head(version)}\n\n${sections.join(`\n\n${'-'.repeat(78)}\n\n`)}\n`
+  return `${introduction(version)}\n\n${sections.join(`\n\n${'-'.repeat(78)}\n\n`)}\n`
 }
 
-const head = (version) => `The executable runs on bun ${version}, which is linked into it with the
+const introduction = (version) =>
+  `The executable runs on bun ${version}, which is linked into it with the
 libraries below. Smaller components and their copyright holders are listed at
 ${github}/oven-sh/bun/blob/bun-v${version}/LICENSE.md
 

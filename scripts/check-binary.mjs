@@ -16,14 +16,14 @@ const binaries = '/usr/local/bin'
 const tsctl = `${binaries}/tsctl`
 
 /** The commands to run in the minimal root file system, each with its expected output. */
-const alone = [
+const standaloneChecks = [
   [[tsctl, 'run', '--', tsctl, 'put', 'greeting', 'hello'], /^OK\n$/],
   [[`${binaries}/etcdctl`, 'version'], /^etcdctl version: /],
   [[`${binaries}/etcdutl`, 'version'], /^etcdutl version: /],
   [[`${binaries}/etcd`, '--version'], /^etcd Version: /],
 ]
 
-const inImage = [[[tsctl, 'run', '--', '/bin/sh', '-c', `${tsctl} put a 1; pwd`], /^OK\n\/\n$/]]
+const imageChecks = [[[tsctl, 'run', '--', '/bin/sh', '-c', `${tsctl} put a 1; pwd`], /^OK\n\/\n$/]]
 
 /**
  * Runs a command in a chroot as a user that has no name. /proc is mounted for this process only, as
@@ -32,15 +32,15 @@ const inImage = [[[tsctl, 'run', '--', '/bin/sh', '-c', `${tsctl} put a 1; pwd`]
 const inRootFolder = `mount --rbind /proc "$0/proc" &&
   exec env -i "$(command -v chroot)" --userspec=1000:1000 "$0" "$@"`
 
-function tryIn(make, tries) {
+function checkInRootFolder(populate, checks) {
   const folder = fs.mkdtempSync(path.join(tmpdir(), 'tsctl-root-'))
   try {
     fs.chmodSync(folder, 0o755)
-    make(folder)
-    for (const [words, wanted] of tries) {
-      const args = ['--mount', 'sh', '-c', inRootFolder, folder, ...words]
-      const printed = execFileSync('unshare', args, { encoding: 'utf8' })
-      if (!wanted.test(printed)) throw new Error(`${words.join(' ')} printed ${printed}`)
+    populate(folder)
+    for (const [command, expected] of checks) {
+      const args = ['--mount', 'sh', '-c', inRootFolder, folder, ...command]
+      const output = execFileSync('unshare', args, { encoding: 'utf8' })
+      if (!expected.test(output)) throw new Error(`${command.join(' ')} printed ${output}`)
     }
   } finally {
     fs.rmSync(folder, { recursive: true })
@@ -59,9 +59,9 @@ function makeImage(folder) {
 export function checkBinary() {
   const options = { cwd: root, stdio: ['ignore', 'inherit', 'inherit'] }
   execFileSync(process.execPath, ['packaging/binary.mjs'], options)
-  tryIn(makeRootFolder, alone)
+  checkInRootFolder(makeRootFolder, standaloneChecks)
   console.log('the single executable, alone in a root folder: works')
-  tryIn(makeImage, [...alone, ...inImage])
+  checkInRootFolder(makeImage, [...standaloneChecks, ...imageChecks])
   console.log('the root folder of the image: works')
   const tests = [
     'conformance/tutorial',
@@ -72,11 +72,11 @@ export function checkBinary() {
     'cli/fast-path/trust',
   ]
   const files = tests.map((name) => `test/${name}.test.ts`)
-  const beginnings = [
+  const titlePrefixes = [
     ...['the tutorial: tsctl with', 'tsctl with bundled', 'a cluster of etcd and tsctl'],
     ...['kill -9', 'a machine with', 'a server that shows'],
   ]
-  const titles = ['--testNamePattern', `^(${beginnings.join('|')})`]
+  const titles = ['--testNamePattern', `^(${titlePrefixes.join('|')})`]
   const env = { ...process.env, TSCTL_BINARY: path.join(root, 'dist/bin/tsctl') }
   execFileSync('npx', ['vitest', 'run', '--reporter=dot', ...titles, ...files], { ...options, env })
 }

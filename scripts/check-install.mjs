@@ -16,7 +16,7 @@ import { checkBinary } from './check-binary.mjs'
 
 const folder = fs.mkdtempSync(path.join(tmpdir(), 'tsctl-install-'))
 const project = path.join(folder, 'project')
-const all = path.join(folder, 'all')
+const globalPrefix = path.join(folder, 'all')
 
 const run = (command, args, options) =>
   execFileSync(command, args, {
@@ -29,7 +29,7 @@ const run = (command, args, options) =>
  * Creates a git repository from the working tree, including uncommitted changes, and returns its
  * URL.
  */
-function repository() {
+function createRepository() {
   const env = { ...process.env, GIT_INDEX_FILE: path.join(folder, 'index') }
   const git = (...args) => run('git', args, { cwd: root, env }).trim()
   git('add', '--all')
@@ -45,10 +45,10 @@ function install(...options) {
   run('npm', ['install', '--prefer-offline', '--loglevel=error', ...options], { cwd: project })
 }
 
-function tryOut(tsctl) {
+function smokeTest(tsctl) {
   const job = `"${tsctl}" put greeting hello && "${tsctl}" get greeting`
-  const printed = run(tsctl, ['run', '--', 'sh', '-c', job], { cwd: project })
-  if (printed !== 'OK\ngreeting\nhello\n') throw new Error(`${tsctl} printed ${printed}`)
+  const output = run(tsctl, ['run', '--', 'sh', '-c', job], { cwd: project })
+  if (output !== 'OK\ngreeting\nhello\n') throw new Error(`${tsctl} printed ${output}`)
 }
 
 function checkCompose() {
@@ -65,9 +65,9 @@ function checkCompose() {
 function checkDockerfile() {
   const load = createRequire(path.join(project, 'package.json'))
   const text = fs.readFileSync(path.join(root, 'Dockerfile'), 'utf8')
-  const [first] = load('dockerfile-utils').validate(text)
-  if (first === undefined) return
-  throw new Error(`Dockerfile:${first.range.start.line + 1}: ${first.message}`)
+  const [problem] = load('dockerfile-utils').validate(text)
+  if (problem === undefined) return
+  throw new Error(`Dockerfile:${problem.range.start.line + 1}: ${problem.message}`)
 }
 
 const program = `import { connect } from 'tsctl'
@@ -111,7 +111,7 @@ const runtimes = {
   deno: ['@deno/linux-x64-glibc', '@deno/linux-x64-glibc/deno', 'run', '--allow-all'],
 }
 
-const loaded = (client, server) => `${client}
+const clientProgram = (client, server) => `${client}
   ${server}
   async function work() {
     const server = await startServer()
@@ -137,12 +137,12 @@ function checkRuntimes() {
     ],
   }
   for (const [file, lines] of Object.entries(programs)) {
-    fs.writeFileSync(path.join(project, file), loaded(...lines))
-    for (const [name, [, command, ...words]] of Object.entries(runtimes)) {
-      const printed = run(path.join(project, 'node_modules', command), [...words, file], {
+    fs.writeFileSync(path.join(project, file), clientProgram(...lines))
+    for (const [name, [, command, ...args]] of Object.entries(runtimes)) {
+      const output = run(path.join(project, 'node_modules', command), [...args, file], {
         cwd: project,
       })
-      if (printed !== 'a 1\n') throw new Error(`${file} on ${name} printed ${printed}`)
+      if (output !== 'a 1\n') throw new Error(`${file} on ${name} printed ${output}`)
       console.log(`${file} on ${name}: works`)
     }
   }
@@ -151,19 +151,19 @@ function checkRuntimes() {
 try {
   fs.mkdirSync(project)
   fs.writeFileSync(path.join(project, 'package.json'), '{}')
-  const url = repository()
+  const url = createRepository()
   install(url)
-  tryOut(path.join(project, 'node_modules/.bin/tsctl'))
+  smokeTest(path.join(project, 'node_modules/.bin/tsctl'))
   console.log('installed from a git URL into a project: works')
 
-  install('--global', `--prefix=${all}`, url)
-  tryOut(path.join(all, 'bin/tsctl'))
+  install('--global', `--prefix=${globalPrefix}`, url)
+  smokeTest(path.join(globalPrefix, 'bin/tsctl'))
   console.log('installed from a git URL globally: works')
 
   install('typescript@5')
   fs.writeFileSync(path.join(project, 'program.ts'), program)
-  const how = ['--module', 'commonjs', '--moduleResolution', 'node10', '--target', 'es2022']
-  const options = ['--noEmit', '--strict', '--skipLibCheck', 'false', ...how]
+  const moduleFlags = ['--module', 'commonjs', '--moduleResolution', 'node10', '--target', 'es2022']
+  const options = ['--noEmit', '--strict', '--skipLibCheck', 'false', ...moduleFlags]
   run('npx', ['tsc', ...options, 'program.ts'], { cwd: project, stdio: 'inherit' })
   console.log('types for moduleResolution node10: work')
 

@@ -89,9 +89,9 @@ function patchGeneratedCode(source: string, isInternal: boolean): string {
       const siblingFields = oneofFields
         .find((names) => names.includes(field))
         ?.filter((name) => name !== field)
-      return siblingFields === undefined
-        ? line
-        : `          ${siblingFields.map((name) => `message.${name} = `).join('')}undefined;\n${line}`
+      if (siblingFields === undefined) return line
+      const assignments = siblingFields.map((name) => `message.${name} = `).join('')
+      return `          ${assignments}undefined;\n${line}`
     })
     .replace(/longToNumber\(reader\.u?int64\(\)\)/g, 'reader.safeInteger()')
     .replace(/function longToNumber[\s\S]*?\n}\n\n/, '')

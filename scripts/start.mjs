@@ -12,7 +12,7 @@ const keep = process.argv.includes('--keep')
 const isTerminal = process.stdout.isTTY === true
 const dim = (text) => (isTerminal ? `\u001b[2m${text}\u001b[22m` : text)
 const bold = (text) => (isTerminal ? `\u001b[1m${text}\u001b[22m` : text)
-const say = (text) => process.stdout.write(`${text}\n`)
+const print = (text) => process.stdout.write(`${text}\n`)
 
 ensureInstalled()
 ensureBuilt()
@@ -33,105 +33,106 @@ try {
     keepServing(server)
   } else {
     await finish(0)
-    sayNext()
+    printNextSteps()
   }
 } catch (error) {
-  say(`\nthe tutorial stopped: ${error.message}`)
+  print(`\nthe tutorial stopped: ${error.message}`)
   await finish(1)
 }
 
 async function tutorial() {
-  say(`\n${bold('List the members of the cluster.')}`)
-  await typed('member list --write-out=table')
+  print(`\n${bold('List the members of the cluster.')}`)
+  await runAndShow('member list --write-out=table')
 
-  say(`\n${bold('Store a key, read it back.')}`)
-  await typed('put mykey myvalue')
-  await typed('get mykey')
+  print(`\n${bold('Store a key, read it back.')}`)
+  await runAndShow('put mykey myvalue')
+  await runAndShow('get mykey')
 
-  say(`\n${bold('Watch the key in a second terminal while it changes in the first.')}`)
+  print(`\n${bold('Watch the key in a second terminal while it changes in the first.')}`)
   await watchThreePuts()
 
-  say(`\n${bold('A lease: its keys exist for as long as a client keeps it alive.')}`)
-  const granted = await typed('lease grant 60')
-  const id = /^lease ([0-9a-f]{16}) granted/.exec(granted)?.[1]
-  if (id === undefined) throw new Error(`no lease id in: ${granted}`)
-  await typed('lease list')
-  await typed(`put mykey myvalue --lease=${id}`)
+  print(`\n${bold('A lease: its keys exist for as long as a client keeps it alive.')}`)
+  const grantOutput = await runAndShow('lease grant 60')
+  const id = /^lease ([0-9a-f]{16}) granted/.exec(grantOutput)?.[1]
+  if (id === undefined) throw new Error(`no lease id in: ${grantOutput}`)
+  await runAndShow('lease list')
+  await runAndShow(`put mykey myvalue --lease=${id}`)
   await keepAliveOnce(id)
-  await typed(`lease revoke ${id}`)
-  await typed('get mykey')
-  say(dim('(no output: the key was deleted with its lease)'))
+  await runAndShow(`lease revoke ${id}`)
+  await runAndShow('get mykey')
+  print(dim('(no output: the key was deleted with its lease)'))
 
-  say(`\n${bold('When a lease expires, its keys are deleted.')}`)
-  await leaseRunsOut()
+  print(`\n${bold('When a lease expires, its keys are deleted.')}`)
+  await showLeaseExpiry()
 
-  say(`\n${bold('Save everything into a file.')}`)
-  await typed('snapshot save snapshot.db')
+  print(`\n${bold('Save everything into a file.')}`)
+  await runAndShow('snapshot save snapshot.db')
 
-  say(`\n${bold('Beyond etcdctl: show the history of a key and restore it.')}`)
-  const history = await typed('history mykey')
+  print(`\n${bold('Beyond etcdctl: show the history of a key and restore it.')}`)
+  const history = await runAndShow('history mykey')
   const [, revision] = /(\d+) PUT .*three\n/.exec(history) ?? []
-  await typed(`rollback mykey --from ${revision}`)
-  await typed('get mykey')
+  await runAndShow(`rollback mykey --from ${revision}`)
+  await runAndShow('get mykey')
 }
 
 async function startServer() {
   const listen = '--listen-client-urls http://127.0.0.1:0 --listen-peer-urls http://127.0.0.1:0'
-  const words = `server ${listen} --data-dir data --log-level warn`
-  say(`${dim('$')} tsctl ${words}`)
-  const server = start(words.split(' '), { stderr: 'inherit', detached: keep })
+  const commandLine = `server ${listen} --data-dir data --log-level warn`
+  print(`${dim('$')} tsctl ${commandLine}`)
+  const server = start(commandLine.split(' '), { stderr: 'inherit', detached: keep })
   const line = await server.line((text) => text.startsWith('serving clients on '))
   endpoint = line.slice('serving clients on '.length).trim()
-  say(line)
+  print(line)
   return server
 }
 
 async function watchThreePuts() {
-  say(`${dim('second terminal $')} tsctl watch mykey`)
+  print(`${dim('second terminal $')} tsctl watch mykey`)
   const watch = start(['watch', 'mykey'])
   // The watch is established once it prints an event. These probe writes are not shown.
-  for (let tries = 0; !watch.text().includes('PUT'); tries++) {
-    if (tries > 100) throw new Error('the watch shows nothing')
-    await quiet(['put', 'mykey', 'ready?'])
+  for (let attempts = 0; !watch.text().includes('PUT'); attempts++) {
+    if (attempts > 100) throw new Error('the watch shows nothing')
+    await runSilently(['put', 'mykey', 'ready?'])
   }
   await watch.settled()
-  watch.forget()
-  for (const value of ['one', 'two', 'three']) await typed(`put mykey ${value}`)
+  watch.clearOutput()
+  for (const value of ['one', 'two', 'three']) await runAndShow(`put mykey ${value}`)
   await watch.line((text) => text === 'three')
   await watch.stop()
-  say(dim('second terminal:'))
-  say(watch.text().trimEnd())
+  print(dim('second terminal:'))
+  print(watch.text().trimEnd())
 }
 
 async function keepAliveOnce(id) {
-  say(`${dim('$')} tsctl lease keep-alive ${id}`)
-  const keeper = start(['lease', 'keep-alive', id])
-  say(await keeper.line((text) => text.includes('keepalived')))
-  say(dim('(repeats until it is stopped with Ctrl-C)'))
-  await keeper.stop()
+  print(`${dim('$')} tsctl lease keep-alive ${id}`)
+  const keepAlive = start(['lease', 'keep-alive', id])
+  print(await keepAlive.line((text) => text.includes('keepalived')))
+  print(dim('(repeats until it is stopped with Ctrl-C)'))
+  await keepAlive.stop()
 }
 
-async function leaseRunsOut() {
-  const granted = await typed('lease grant 2')
-  const id = /^lease ([0-9a-f]{16})/.exec(granted)?.[1]
-  await typed(`put session alive --lease=${id}`)
-  const [, revision] = /"revision":(\d+)/.exec(await quiet(['get', 'session', '-w', 'json'])) ?? []
-  say(`${dim('$')} tsctl watch session --rev ${revision}`)
+async function showLeaseExpiry() {
+  const grantOutput = await runAndShow('lease grant 2')
+  const id = /^lease ([0-9a-f]{16})/.exec(grantOutput)?.[1]
+  await runAndShow(`put session alive --lease=${id}`)
+  const [, revision] =
+    /"revision":(\d+)/.exec(await runSilently(['get', 'session', '-w', 'json'])) ?? []
+  print(`${dim('$')} tsctl watch session --rev ${revision}`)
   const watch = start(['watch', 'session', '--rev', revision])
   await watch.line((text) => text === 'DELETE')
   await watch.stop()
-  say(watch.text().trimEnd())
+  print(watch.text().trimEnd())
 }
 
 /** Prints a command, runs it to completion, and prints and returns its output. */
-async function typed(words) {
-  say(`${dim('$')} tsctl ${words}`)
-  const output = await quiet(words.split(' '), { stderr: 'inherit' })
-  if (output !== '') say(output.trimEnd())
+async function runAndShow(commandLine) {
+  print(`${dim('$')} tsctl ${commandLine}`)
+  const output = await runSilently(commandLine.split(' '), { stderr: 'inherit' })
+  if (output !== '') print(output.trimEnd())
   return output
 }
 
-async function quiet(args, options) {
+async function runSilently(args, options) {
   const child = start(args, options)
   const code = await child.ended
   if (code !== 0) throw new Error(`tsctl ${args.join(' ')} exited with ${code}`)
@@ -165,15 +166,15 @@ function start(args, { stderr = 'pipe', detached = false } = {}) {
     child,
     ended,
     text: () => output,
-    forget() {
+    clearOutput() {
       output = ''
     },
     /** Resolves with the first complete line that matches the predicate. */
-    line(fits) {
+    line(predicate) {
       return new Promise((resolve, reject) => {
         onOutput = () => {
-          const found = output.split('\n').slice(0, -1).find(fits)
-          if (found !== undefined) resolve(found)
+          const match = output.split('\n').slice(0, -1).find(predicate)
+          if (match !== undefined) resolve(match)
           else if (!children.has(child)) reject(new Error(`tsctl ${args.join(' ')} ended early`))
         }
         onOutput()
@@ -195,23 +196,23 @@ function start(args, { stderr = 'pipe', detached = false } = {}) {
   }
 }
 
-function sayNext() {
-  say(`\n${bold('The tutorial is complete, and everything is cleaned up.')} Next:`)
+function printNextSteps() {
+  print(`\n${bold('The tutorial is complete, and everything is cleaned up.')} Next:`)
   const next = [
     ['npm start -- --keep', 'run the tutorial and keep the server for your own experiments'],
     [`${command} server`, 'start a server with its data in ./default.etcd'],
     [`${command} help`, 'list all commands; `help get` shows examples'],
   ]
   const width = Math.max(...next.map(([line]) => line.length))
-  for (const [line, what] of next) say(`  ${line.padEnd(width)}   ${what}`)
+  for (const [line, description] of next) print(`  ${line.padEnd(width)}   ${description}`)
 }
 
 function keepServing({ child }) {
-  say(`\n${bold('The server is still running.')} To use it:`)
-  say(`  export ETCDCTL_ENDPOINTS=${endpoint}`)
-  say(`  ${command} ls            list the keys, one level at a time`)
-  say(`  ${command} ui            browse the keys and their history in the web UI`)
-  say(`Stop it with: kill ${child.pid}   (its data is in ${directory})`)
+  print(`\n${bold('The server is still running.')} To use it:`)
+  print(`  export ETCDCTL_ENDPOINTS=${endpoint}`)
+  print(`  ${command} ls            list the keys, one level at a time`)
+  print(`  ${command} ui            browse the keys and their history in the web UI`)
+  print(`Stop it with: kill ${child.pid}   (its data is in ${directory})`)
   child.stdout.destroy()
   child.unref()
 }

@@ -60,7 +60,8 @@ export function formatSystemError(syscall: string, target: string, error: unknow
   // Go checks the target before it renames, and reports an existing directory as "file exists".
   const isTargetDirectory = syscall === 'rename' && errorCode(error) === 'EISDIR'
   const message = error instanceof Error ? error.message : String(error)
-  return `${syscall} ${target}: ${isTargetDirectory ? goErrorTexts.EEXIST : (systemErrorText(error) ?? message)}`
+  const reason = isTargetDirectory ? goErrorTexts.EEXIST : (systemErrorText(error) ?? message)
+  return `${syscall} ${target}: ${reason}`
 }
 
 /**

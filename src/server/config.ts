@@ -51,7 +51,8 @@ export function serverConfig(overrides: Partial<ServerConfig>): ServerConfig {
   }
   if (config.dataDir === undefined && initialClusterMembers(config).length > 1) {
     throw new ConfigError(
-      '--data-dir is empty: a member without a data directory must be the only member of its cluster',
+      '--data-dir is empty: a member without a data directory ' +
+        'must be the only member of its cluster',
     )
   }
   return config

@@ -277,7 +277,7 @@ export class Member {
       leases: this.#leases,
       files: this.#platform.files,
       clock: this.#platform.clock,
-      figures: this.#stats,
+      stats: this.#stats,
       promote: (id) => this.service.reconfigurer.promote(id),
       onRemoved: () => this.#onRemoved(),
     })

@@ -1,6 +1,7 @@
-// peer-link.ts: between raft and the transport. Messages pass through, except that a snapshot for
-// a slow member is cut here, when it is sent, from what is applied by then; and the transport is
-// kept informed of who the members are.
+// This module connects the Raft node to the peer transport. `PeerLink` forwards outgoing messages
+// and keeps the transport's peers in sync with the membership. A snapshot for a lagging member is
+// created here at the time of sending, from the state that has been applied by then.
+// `peerHandlers` serves incoming messages and requests.
 
 import type { Clock } from '../platform/clock.js'
 import type { Files } from '../platform/files.js'
@@ -25,30 +26,30 @@ import {
 } from './recovery/checkpoint.js'
 import { databaseReceiver } from './recovery/received-snapshot.js'
 
-interface PeerLinkParts {
+interface PeerLinkDeps {
   memberId: bigint
   state: MemberState
   transport: PeerTransport
-  /** Members that are only heard of, until the state knows. */
+  /** Members that other members reported, which `state` may not contain yet. */
   remotes: readonly Pick<MemberRecord, 'id' | 'peerUrls'>[]
-  /** Position of the applied state now. */
+  /** Returns the log position of the currently applied state. */
   position(): LogPosition
   reportSnapshot(id: bigint, ok: boolean): void
 }
 
 export class PeerLink {
-  readonly #parts: PeerLinkParts
-  /** Members that the transport was told of. */
-  #connected = new Set<bigint>()
+  readonly #deps: PeerLinkDeps
+  /** The IDs of the members that have been added to the transport. */
+  #peerIds = new Set<bigint>()
 
-  constructor(parts: PeerLinkParts) {
-    this.#parts = parts
+  constructor(deps: PeerLinkDeps) {
+    this.#deps = deps
     this.connectAll()
-    this.#connectRemotes(parts.remotes)
+    this.#connectRemotes(deps.remotes)
   }
 
   send(messages: readonly raft.Message[]): void {
-    const { transport } = this.#parts
+    const { transport } = this.#deps
     const isSnapshot = ({ type }: raft.Message) => type === raft.MessageType.MsgSnap
     if (!messages.some(isSnapshot)) {
       transport.send(messages)
@@ -58,44 +59,47 @@ export class PeerLink {
     for (const message of messages.filter(isSnapshot)) void this.#sendSnapshot(message)
   }
 
-  /** Makes the transport know exactly the members that the state knows; connections stay. */
+  /** Syncs the transport's peers with the membership, keeping existing connections open. */
   connectAll(): void {
-    const { memberId, state, transport } = this.#parts
+    const { memberId, state, transport } = this.#deps
     const others = state.membership.list().filter(({ id }) => id !== memberId)
     const ids = new Set(others.map(({ id }) => id))
-    for (const id of this.#connected) if (!ids.has(id)) transport.removePeer(id)
+    for (const id of this.#peerIds) if (!ids.has(id)) transport.removePeer(id)
     for (const { id, peerUrls } of others) {
-      if (this.#connected.has(id)) transport.updatePeer(id, peerUrls)
+      if (this.#peerIds.has(id)) transport.updatePeer(id, peerUrls)
       else transport.addPeer(id, peerUrls)
     }
-    this.#connected = ids
+    this.#peerIds = ids
   }
 
-  #connectRemotes(remotes: PeerLinkParts['remotes']): void {
+  #connectRemotes(remotes: PeerLinkDeps['remotes']): void {
     for (const { id, peerUrls } of remotes) {
-      if (id === this.#parts.memberId) continue
-      this.#connected.add(id)
-      this.#parts.transport.addPeer(id, peerUrls)
+      if (id === this.#deps.memberId) continue
+      this.#peerIds.add(id)
+      this.#deps.transport.addPeer(id, peerUrls)
     }
   }
 
   onConfChange({ type, node_id: id }: raft.ConfChange): void {
-    const { memberId, state, transport } = this.#parts
+    const { memberId, state, transport } = this.#deps
     if (id === memberId) return
     const urls = state.membership.member(id)?.peerUrls ?? []
     if (type === raft.ConfChangeType.ConfChangeRemoveNode) {
-      this.#connected.delete(id)
+      this.#peerIds.delete(id)
       transport.removePeer(id)
     } else if (type === raft.ConfChangeType.ConfChangeUpdateNode) transport.updatePeer(id, urls)
     else {
-      this.#connected.add(id)
+      this.#peerIds.add(id)
       transport.addPeer(id, urls)
     }
   }
 
-  /** Everything is captured before the first pause, so index, configuration and data agree. */
+  /**
+   * Sends a snapshot of the applied state. It is captured before the first `await`, so that its
+   * index, configuration and data are consistent.
+   */
   async #sendSnapshot(message: raft.Message): Promise<void> {
-    const { state, position, transport, reportSnapshot } = this.#parts
+    const { state, position, transport, reportSnapshot } = this.#deps
     const confState = state.membership.confState()
     const snapshot = toRaftSnapshot({ ...position(), confState, tree: snapTree(state.membership) })
     const buckets = captureBuckets(state, position())
@@ -107,24 +111,24 @@ export class PeerLink {
   }
 }
 
-interface PeerHandlerParts {
+interface PeerHandlerDeps {
   state: MemberState
   node: Node
   log: MemoryStorage
-  /** Undefined: nothing is kept on disk, so no snapshot can be taken. */
+  /** The snapshot directory, or undefined for an in-memory member, which cannot receive one. */
   snapDir: string | undefined
   files: Files
   clock: Pick<Clock, 'after'>
   promote(id: bigint): Promise<MemberRecord[]>
   leases: Pick<LeaderLeases, 'renewAsLeader' | 'timeToLiveAsLeader'>
   onRemoved(): void
-  figures: Pick<MemberStats, 'timed' | 'databasesReceived'>
+  stats: Pick<MemberStats, 'timed' | 'databasesReceived'>
 }
 
-/** What a member does with what others tell or ask it. */
-export function peerHandlers(parts: PeerHandlerParts): PeerHandlers {
-  const { node, log, snapDir, files, clock, leases, figures } = parts
-  const { membership, store } = parts.state
+/** Returns the handlers for Raft messages and requests from other members. */
+export function peerHandlers(deps: PeerHandlerDeps): PeerHandlers {
+  const { node, log, snapDir, files, clock, leases, stats } = deps
+  const { membership, store } = deps.state
   const receive = snapDir === undefined ? undefined : databaseReceiver(snapDir, files)
   return {
     step: (message) => node.step(message),
@@ -132,10 +136,10 @@ export function peerHandlers(parts: PeerHandlerParts): PeerHandlers {
     isKnown: (id) => membership.member(id) !== undefined,
     reportUnreachable: (id) => node.reportUnreachable(id),
     reportSnapshot: (id, ok) => node.reportSnapshot(id, ok),
-    onRemoved: () => parts.onRemoved(),
+    onRemoved: () => deps.onRemoved(),
     async receiveSnapshot(message, body) {
       if (receive === undefined) throw new Error('this member has no directory')
-      await figures.timed(figures.databasesReceived, () => receive(message, body))
+      await stats.timed(stats.databasesReceived, () => receive(message, body))
     },
     members: () => membersWithUnappliedAttributes(membership, entriesAfter(node.applied, log)),
     version: () => ({
@@ -144,11 +148,11 @@ export function peerHandlers(parts: PeerHandlerParts): PeerHandlers {
       storage: membership.storageVersion,
     }),
     isDowngradeEnabled: () => membership.downgrade?.enabled ?? false,
-    promote: (id) => parts.promote(id),
+    promote: (id) => deps.promote(id),
     renewLease: (id) => leases.renewAsLeader(id),
-    async leaseTimeToLive(id, keys) {
+    async leaseTimeToLive(id, includeKeys) {
       const lease = await leases.timeToLiveAsLeader(id)
-      return lease && { ...lease, keys: keys ? lease.keys : [] }
+      return lease && { ...lease, keys: includeKeys ? lease.keys : [] }
     },
     hashKv: (revision) => hashStore(store, clock, revision),
   }

@@ -46,7 +46,7 @@ export const requestField = {
 
 export type RequestField = (typeof requestField)[keyof typeof requestField]
 
-/** The options of a proposal, which say on whose behalf it is made. */
+/** The options of a proposal, which identify the user on whose behalf it is made. */
 export interface ProposeOptions extends Pick<ProposalConditions, 'caller' | 'asLeader'> {
   /** The authenticated user. Permissions are checked when the entry is applied. */
   identity?: Identity | undefined

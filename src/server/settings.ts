@@ -3,8 +3,8 @@
 // keys of configuration files, the help, the manual page and the first log line. Unless a row names
 // its flag, the flag name follows from the key: `heartbeatIntervalMs` is `--heartbeat-interval`.
 //
-// Settings of etcd that have no effect on this server are declared separately, as `UnsupportedSetting`
-// values.
+// Settings of etcd that have no effect on this server are declared separately, as
+// `UnsupportedSetting` values.
 import { clusterVersion } from '../protocol/etcd/version.js'
 import {
   type ConfigOf,

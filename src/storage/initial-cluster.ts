@@ -107,9 +107,10 @@ function checkAdvertisedUrls(
   const onlyInCluster = clusterUrls.filter((url) => !advertisedUrls.includes(url))
   if (onlyInCluster.length > 0) {
     const missing = onlyInCluster.map((url) => `${name}=${url}`).join(',')
+    const difference = describeDifference(advertisedUrls, clusterUrls)
     throw new InitialClusterError(
       `--initial-cluster has ${missing} but missing from ` +
-        `--initial-advertise-peer-urls=${advertisedUrls.join(',')} (${describeDifference(advertisedUrls, clusterUrls)})`,
+        `--initial-advertise-peer-urls=${advertisedUrls.join(',')} (${difference})`,
     )
   }
   const onlyAdvertised = advertisedUrls.filter((url) => !clusterUrls.includes(url))
@@ -128,7 +129,9 @@ function describeDifference(
   if (advertisedUrls.length !== clusterUrls.length)
     return `len(${formatGoList(advertisedUrls)}) != len(${formatGoList(clusterUrls)})`
   const mismatchIndex = advertisedUrls.findIndex((url, index) => url !== clusterUrls[index])
-  return `resolved urls: ${JSON.stringify(advertisedUrls[mismatchIndex])} != ${JSON.stringify(clusterUrls[mismatchIndex])}`
+  const advertisedUrl = JSON.stringify(advertisedUrls[mismatchIndex])
+  const clusterUrl = JSON.stringify(clusterUrls[mismatchIndex])
+  return `resolved urls: ${advertisedUrl} != ${clusterUrl}`
 }
 
 function formatGoList(texts: readonly string[]): string {

@@ -14,7 +14,7 @@ export const completionCommand = (table: readonly CommandEntry[]) =>
     declareArgs: (command) => command.argument('<bash|zsh|fish|powershell>'),
     options(_flags: unknown, args, { program }) {
       const [firstArg = '', ...typedArgs] = args
-      if (firstArg === 'offers' && typedArgs.length > 0) return { words: typedArgs }
+      if (firstArg === 'offers' && typedArgs.length > 0) return { typedArgs }
       if (args.length !== 1) throw new ParseError(`accepts 1 arg(s), received ${args.length}`)
       const shell = shellNames.find((name) => name === firstArg)
       if (shell !== undefined) return { shell }
@@ -23,6 +23,6 @@ export const completionCommand = (table: readonly CommandEntry[]) =>
     async run(ctx, options) {
       if ('shell' in options) return ctx.write(scripts[options.shell](ctx.program))
       const { printCandidates } = await import('./completion/candidates.js')
-      return printCandidates(ctx, table, options.words)
+      return printCandidates(ctx, table, options.typedArgs)
     },
   })

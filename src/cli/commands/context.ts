@@ -94,10 +94,10 @@ async function saveContext(
   await updateContextsFile(locateContextsFile(ctx.env), { kind: 'set', name, fields })
   await ctx.write(`context ${name} saved\n`)
   const isCurrent = contexts.current === name
-  if (ctx.stderr.isTTY && !isCurrent)
-    ctx.warn(
-      `use it with --context ${name}, or make it the default: ${formatSuggestedCommand(['context', 'use', name])}\n`,
-    )
+  if (ctx.stderr.isTTY && !isCurrent) {
+    const useCommand = formatSuggestedCommand(['context', 'use', name])
+    ctx.warn(`use it with --context ${name}, or make it the default: ${useCommand}\n`)
+  }
 }
 
 interface ListRow {
@@ -276,9 +276,8 @@ export const contextCommand = defineGroup({
       )
       if (overridingVariable !== undefined && ctx.stderr.isTTY) {
         const value = ctx.env[overridingVariable]
-        ctx.warn(
-          `but ${overridingVariable}=${value} overrides it in this shell: unset ${overridingVariable}\n`,
-        )
+        const advice = `unset ${overridingVariable}`
+        ctx.warn(`but ${overridingVariable}=${value} overrides it in this shell: ${advice}\n`)
       }
     },
   }),

@@ -67,9 +67,8 @@ export const doctorCommand = defineCommand({
       const { step, endpoint = '', result, seen, remedy } = row
       const mentionsEndpoint = seen.includes(endpoint.replace(/^https?:\/\//, ''))
       const endpointPrefix = mentionsEndpoint ? '' : `${endpoint}: `
-      out.text(
-        `${paint(resultStyles[result], resultLabels[result].padEnd(8))} ${step.padEnd(14)} ${endpointPrefix}${seen}\n`,
-      )
+      const label = paint(resultStyles[result], resultLabels[result].padEnd(8))
+      out.text(`${label} ${step.padEnd(14)} ${endpointPrefix}${seen}\n`)
       if (remedy !== undefined) out.text(`${' '.repeat(24)}${remedy}\n`)
     })
     const count = (result: Finding['result']): number =>

@@ -45,7 +45,7 @@ export const lsCommand = defineCommand({
         }
       }
       const columns = withCounts ? [nameColumn, countColumn] : [nameColumn]
-      const [styleStart = '', styleEnd = ''] = (await ctx.loadPaint())('door', ' ').split(' ')
+      const [styleStart = '', styleEnd = ''] = (await ctx.loadPaint())('heading', ' ').split(' ')
       await ctx.printRows(columns, rows(), (out, { path, start, depth, keyCount, hasMore }) => {
         if (keyCount !== undefined) out.text(`${String(keyCount).padStart(8)} `)
         out.text('  '.repeat(depth - 1))

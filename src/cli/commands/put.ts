@@ -130,7 +130,8 @@ function whileCommand(
   const conflictingFlag = flagsConflictingWithWhile.find((name) => line?.explicitFlags.has(name))
   if (conflictingFlag !== undefined) {
     throw new UsageError(
-      `--while creates a new key with its own lease, so it cannot be used with --${conflictingFlag}`,
+      '--while creates a new key with its own lease, ' +
+        `so it cannot be used with --${conflictingFlag}`,
     )
   }
   if (line?.positionalsBeforeSeparator === 2 && command.length > 0) return command

@@ -186,7 +186,9 @@ function describeServerError(error: Error): string {
   const [listenAddress, lookupCommand] = isTcp
     ? [`tcp ${host}:${port}`, `ss -ltnp 'sport = :${port}'`]
     : [`unix ${address}`, 'ss -lxp']
-  const text = `listen ${listenAddress}: bind: address already in use; ${lookupCommand} shows who listens there`
+  const text =
+    `listen ${listenAddress}: bind: address already in use; ` +
+    `${lookupCommand} shows who listens there`
   return error.message.replace(/listen EADDRINUSE.*/, () => text)
 }
 

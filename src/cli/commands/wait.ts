@@ -72,7 +72,8 @@ export const waitCommand = defineCommand({
     if (ctx.signal.aborted) return
     if (!progress.hasResponse) {
       const cause = connection.lastConnectError ?? new ContextError('deadlineExceeded')
-      const problem = `no server reported whether ${goQuote(key)} exists within ${timeoutMs / 1000}s`
+      const timeout = `${timeoutMs / 1000}s`
+      const problem = `no server reported whether ${goQuote(key)} exists within ${timeout}`
       throw new CommandError(problem, { exitCode: 2, cause })
     }
     const keyState =

@@ -1,14 +1,22 @@
-// Formats the output of `member list` on the fast path. The response is read from its bytes,
-// because loading the generated message codecs takes longer than the whole call.
+// This module formats the output of `member list` on the fast path. It decodes the response
+// directly, because loading the generated message codecs takes longer than the whole call.
 import type { Member } from '../../protocol/etcd/gen/rpc.js'
 import { readVarint64 } from '../../protocol/etcd/varint.js'
 import { type FieldSpan, locateField } from '../../protocol/etcd/wire.js'
 import { formatRowLine } from '../output/column.js'
 import { memberColumns } from '../output/member-columns.js'
 
+/** The protobuf tag of MemberListResponse.members. */
 const membersTag = 0x12
 
-const tag = { id: 0x08, name: 0x12, peerUrls: 0x1a, clientUrls: 0x22, isLearner: 0x28 } as const
+/** The protobuf tags of the fields of Member. */
+const memberTags = {
+  id: 0x08,
+  name: 0x12,
+  peerUrls: 0x1a,
+  clientUrls: 0x22,
+  isLearner: 0x28,
+} as const
 
 /** Returns one line for each member of an encoded MemberListResponse. */
 export function formatMemberList(message: Buffer): Buffer {
@@ -27,13 +35,13 @@ function decodeMember(message: Buffer, { from, to }: FieldSpan): Member {
   const field: FieldSpan = { tag: 0, from: 0, to: 0 }
   for (let offset = from; offset < to; offset = field.to) {
     locateField(message, offset, to, field)
-    const text = (): string => message.toString('utf8', field.from, field.to)
-    const number = (): bigint => BigInt.asUintN(64, readVarint64(message, field.from, field.to))
-    if (field.tag === tag.id) member.ID = String(number())
-    else if (field.tag === tag.name) member.name = text()
-    else if (field.tag === tag.peerUrls) member.peerURLs.push(text())
-    else if (field.tag === tag.clientUrls) member.clientURLs.push(text())
-    else if (field.tag === tag.isLearner) member.isLearner = number() !== 0n
+    const readString = (): string => message.toString('utf8', field.from, field.to)
+    const readUint64 = (): bigint => BigInt.asUintN(64, readVarint64(message, field.from, field.to))
+    if (field.tag === memberTags.id) member.ID = String(readUint64())
+    else if (field.tag === memberTags.name) member.name = readString()
+    else if (field.tag === memberTags.peerUrls) member.peerURLs.push(readString())
+    else if (field.tag === memberTags.clientUrls) member.clientURLs.push(readString())
+    else if (field.tag === memberTags.isLearner) member.isLearner = readUint64() !== 0n
   }
   return member
 }

@@ -42,7 +42,8 @@ export async function discoverEndpoints(
     lookUp('etcd-client', 'http'),
   ])
   if (secure.status === 'rejected' && insecure.status === 'rejected') {
-    const message = `dns lookup errors: ${errorMessage(secure.reason)} and ${errorMessage(insecure.reason)}`
+    const reasons = `${errorMessage(secure.reason)} and ${errorMessage(insecure.reason)}`
+    const message = `dns lookup errors: ${reasons}`
     throw new CommandError(message, { exitCode: 1, cause: insecure.reason })
   }
   const endpoints = secure.status === 'fulfilled' ? [...secure.value] : []

@@ -29,7 +29,8 @@ export async function listEndpoints(
     const { members } = await connection.cluster.memberList(request, ctx.commandBudget()())
     return members.flatMap(({ clientURLs }) => clientURLs)
   } catch (error) {
-    const message = `failed to fetch endpoints from etcd cluster member list: ${errorMessage(error)}`
+    const reason = errorMessage(error)
+    const message = `failed to fetch endpoints from etcd cluster member list: ${reason}`
     throw new CommandError(message, { exitCode: 1, cause: error })
   }
 }

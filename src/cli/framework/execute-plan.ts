@@ -173,10 +173,10 @@ async function summarizePlan(ctx: CommandContext, plan: Plan): Promise<PlanSumma
       if (before !== undefined) summary.replaced++
       if (key.length + value.length <= limit) continue
       const size = `${key.length + value.length} bytes, but the request limit is ${limit}`
-      throw new CommandError(
-        `nothing written: ${displayText(key)} has ${size} (--max-request-bytes on client and server)`,
-        { exitCode: 1 },
-      )
+      const hint = '--max-request-bytes on client and server'
+      throw new CommandError(`nothing written: ${displayText(key)} has ${size} (${hint})`, {
+        exitCode: 1,
+      })
     }
   }
   const ttls = plan.ttlOf && (await fetchTtls(new Map(), leases.keys(), plan.ttlOf))
@@ -274,7 +274,8 @@ async function confirmDeletions(
   if (isSure) return
   const action = `delete ${deleted} ${deleted === 1 ? 'key' : 'keys'} and write ${written}`
   if (!ctx.isInteractive) {
-    const message = `nothing written: this would ${action}; use --yes to confirm or --dry-run to preview`
+    const advice = 'use --yes to confirm or --dry-run to preview'
+    const message = `nothing written: this would ${action}; ${advice}`
     throw new CommandError(message, { exitCode: 7 })
   }
   const more = deleted > deletions.length ? `  and ${deleted - deletions.length} more\n` : ''

@@ -77,9 +77,8 @@ export function usageText(
   const declaration = node?.declareArgs(new Command(path.at(-1))) ?? rootCommand
   const parentDeclaration = group?.declareArgs(new Command(path.at(-2))) ?? (node && rootCommand)
   const isGroup = node?.kind !== 'command'
-  const sections = [
-    `Usage:\n${isGroup ? `  ${name} [command]` : `  ${name}${formatOperands(declaration)} [flags]`}\n`,
-  ]
+  const synopsis = isGroup ? `${name} [command]` : `${name}${formatOperands(declaration)} [flags]`
+  const sections = [`Usage:\n  ${synopsis}\n`]
   if (examples.length > 0) sections.push(`Examples:\n${examples.map(formatExample).join('\n')}`)
   if (node === undefined) sections.push(...formatRootCommands(table))
   else if (node.kind === 'group') {
@@ -214,10 +213,9 @@ export const helpCommand = (table: readonly CommandEntry[]) =>
         await ctx.write(await helpText(await resolveCommand(topic, table, program), table))
       } catch (error) {
         if (!(error instanceof UnknownCommandError)) throw error
-        const quotedTopic = topic.map((word) => `\`${word}\``).join(' ')
-        ctx.warn(
-          `Unknown help topic [${quotedTopic}]\n${usageText(await resolveCommand([], table, program), table)}`,
-        )
+        const quotedTopic = topic.map((arg) => `\`${arg}\``).join(' ')
+        const usage = usageText(await resolveCommand([], table, program), table)
+        ctx.warn(`Unknown help topic [${quotedTopic}]\n${usage}`)
       }
     },
   })

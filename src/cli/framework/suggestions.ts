@@ -97,7 +97,8 @@ export async function formatCommandLineError(
   const suggestions = isBackupGroup ? backupSuggestions('') : flagSuggestions
   const usage = suggestions.length > 0 ? '' : `${usageText(resolved, table).split('\n\n')[0]}\n\n`
   const command = [name, ...resolved.path].join(' ')
-  return `${errorLine}${formatSuggestions(suggestions)}${usage}Run '${command} --help' for its flags.\n`
+  const helpHint = `Run '${command} --help' for its flags.\n`
+  return `${errorLine}${formatSuggestions(suggestions)}${usage}${helpHint}`
 }
 
 function formatUnknownSubcommand(
@@ -107,7 +108,7 @@ function formatUnknownSubcommand(
 ): string {
   const names = node?.kind === 'group' ? Object.keys(node.commands) : []
   const lowercase = input.toLowerCase()
-  const synonyms = subcommandSynonyms.filter((words) => words.includes(lowercase)).flat()
+  const synonyms = subcommandSynonyms.filter((group) => group.includes(lowercase)).flat()
   const closestNames = names.filter((name) => synonyms.includes(name) || isSimilar(lowercase, name))
   const command = [programName, ...path].join(' ')
   const suggestions =

@@ -61,7 +61,7 @@ export function drawWithLibrary(
   appearance: TableAppearance,
 ): string {
   const table = new CliTable3({
-    head: titles.map((title) => appearance.paint('door', title)),
+    head: titles.map((title) => appearance.paint('heading', title)),
     colAligns: titles.map(() => 'center'),
     chars: libraryChars(appearance.tableStyle),
     style: { head: [], border: [], compact: true },
@@ -162,7 +162,7 @@ export function newBoxDrawer(
   const centeredTitles = titles.map((title, columnIndex) => {
     const freeWidth = (widths[columnIndex] ?? 0) - title.length
     const [before, after] = [Math.floor(freeWidth / 2), Math.ceil(freeWidth / 2)]
-    return ' '.repeat(before) + appearance.paint('door', title) + ' '.repeat(after)
+    return ' '.repeat(before) + appearance.paint('heading', title) + ' '.repeat(after)
   })
   const alignCell = (plain: string, styled: string, columnIndex: number): string => {
     const space = ' '.repeat((widths[columnIndex] ?? 0) - widthOf(plain))

@@ -10,7 +10,7 @@ const chalkStyles = {
   bad: 'red',
   changed: 'cyan',
   /** A heading, or an item that can be opened, such as a directory. */
-  door: 'bold',
+  heading: 'bold',
   /** Repeated or secondary text. */
   faint: 'dim',
   /** The item under the cursor. */

@@ -132,7 +132,8 @@ const formatters: { [K in ResultKind]?: (result: ResultOf<K>, ids: IdFormatters)
     formatEach(
       response.alarms,
       ({ memberID, alarm }) =>
-        `${unquotedField('MemberID', ids.member(memberID))}${unquotedField('AlarmType', alarmName(alarm))}\n`,
+        unquotedField('MemberID', ids.member(memberID)) +
+        `${unquotedField('AlarmType', alarmName(alarm))}\n`,
     ),
   roleAdd: ({ response }, ids) => formatHeader(response, ids),
   roleDelete: ({ response }, ids) => formatHeader(response, ids),
@@ -146,8 +147,10 @@ const formatters: { [K in ResultKind]?: (result: ResultOf<K>, ids: IdFormatters)
         quotedField('Key', key) +
         quotedField('RangeEnd', rangeEnd),
     ),
-  roleList: ({ response }, ids) =>
-    `${formatHeader(response, ids)}"Roles" :${formatEach(response.roles, (role) => ` ${quoteGoString(role)}`)}\n`,
+  roleList: ({ response }, ids) => {
+    const roles = formatEach(response.roles, (role) => ` ${quoteGoString(role)}`)
+    return `${formatHeader(response, ids)}"Roles" :${roles}\n`
+  },
   roleGrantPermission: ({ response }, ids) => formatHeader(response, ids),
   roleRevokePermission: ({ response }, ids) => formatHeader(response, ids),
   userAdd: ({ response }, ids) => formatHeader(response, ids),

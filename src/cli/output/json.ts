@@ -18,9 +18,9 @@ export function newJson({ hex }: { hex: boolean }): Format {
     if (result.kind === 'userDetail') return formatUserDetail(result, print)
     if (result.kind === 'leaseKeepAliveEnd') return { stdout: '' }
     const progress = result.kind === 'watch' ? progressLine(result.response) : ''
-    return {
-      stdout: `${progress}${hex && isMembersResult(result) ? formatMembersWithHexIds(result) : formatResult(result)}\n`,
-    }
+    const json =
+      hex && isMembersResult(result) ? formatMembersWithHexIds(result) : formatResult(result)
+    return { stdout: `${progress}${json}\n` }
   }
   return {
     print,

@@ -53,7 +53,8 @@ export function* formatRecords(
       const valueLines = cell.split('\n').flatMap((line) => wrapText(line, valueWidth))
       return valueLines.map((valueLine, index) => {
         const label = (index === 0 ? title : blankTitle).padEnd(titleWidth)
-        return `${appearance.paint('door', label)}${gap}${paintCell(valueLine, title, appearance)}\n`
+        const paintedValue = paintCell(valueLine, title, appearance)
+        return `${appearance.paint('heading', label)}${gap}${paintedValue}\n`
       })
     })
     yield separator + lines.join('')

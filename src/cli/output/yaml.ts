@@ -96,5 +96,6 @@ const blockUnsafePattern =
 function formatBlockScalar(text: string, indent: string): string {
   const chompingIndicator = text.endsWith('\n\n') ? '+' : text.endsWith('\n') ? '' : '-'
   const lines = text.replace(/\n$/, '').split('\n')
-  return `|${chompingIndicator}\n${lines.map((line) => (line === '' ? '' : indent + line)).join('\n')}`
+  const indentedLines = lines.map((line) => (line === '' ? '' : indent + line))
+  return `|${chompingIndicator}\n${indentedLines.join('\n')}`
 }

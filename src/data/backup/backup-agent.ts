@@ -206,10 +206,10 @@ class BackupSession {
     if (reason !== undefined) log(`${reason}: begins a new history`)
     else if (backupPosition === undefined) log(`begins at revision ${clusterPosition.revision}`)
     else if (hasAllRevisions) log(`continues after revision ${backupPosition.last}`)
-    else
-      log(
-        `revisions ${backupPosition.last + 1} to ${this.#compactRevision} were compacted: takes a snapshot`,
-      )
+    else {
+      const missing = `revisions ${backupPosition.last + 1} to ${this.#compactRevision}`
+      log(`${missing} were compacted: takes a snapshot`)
+    }
     await this.#journal.resume(clusterPosition, {
       isSameHistory: backupPosition !== undefined && !reason,
       hasAllRevisions,
@@ -230,7 +230,7 @@ class BackupSession {
     const stream = await connection.changeStream({
       signal: this.#signal,
       isFragmented: this.#isFragmented,
-      answerMaxBytes: maxResponseBytes,
+      responseMaxBytes: maxResponseBytes,
     })
     const { last } = this.#position
     const from = this.#pendingChecksums === undefined ? last + 1 : last

@@ -184,9 +184,8 @@ export function decodeSegmentHeader(content: Buffer, file: string): SegmentHeade
   const parsed: unknown = JSON.parse(content.toString())
   const fields = isObject(parsed) ? parsed : {}
   if (typeof fields.format === 'number' && fields.format > format) {
-    throw new NewerFormatError(
-      `${file} has format ${fields.format}: it was written by a newer tsctl; upgrade tsctl to read it`,
-    )
+    const advice = 'it was written by a newer tsctl; upgrade tsctl to read it'
+    throw new NewerFormatError(`${file} has format ${fields.format}: ${advice}`)
   }
   if (fields.format === format && isStoredHeader(fields)) return fromStored(fields)
   const expected = 'a segment header'

@@ -104,7 +104,8 @@ async function replayProblem(
   const snapshotHash = await hashAt(store, { revision, snapshot: next, segments: [] }, compacted)
   if (rebuiltHash === snapshotHash) return undefined
   const inputs = `${snapshot.file} and the changes since then`
-  return `${inputs} do not lead to ${next.file}: hash ${rebuiltHash}, not ${snapshotHash}, at revision ${revision}`
+  const mismatch = `hash ${rebuiltHash}, not ${snapshotHash}, at revision ${revision}`
+  return `${inputs} do not lead to ${next.file}: ${mismatch}`
 }
 
 /** Returns the hash that HashKV would report at the moment's revision with the given compaction. */
@@ -149,7 +150,8 @@ export async function compareWithCluster(deps: CompareDeps): Promise<LiveCompari
   if (moment === undefined) return { kind: 'behind', revision, last: lastRevision(chain) }
   const rebuiltHash = await hashAt(store, moment, Number(compact_revision))
   if (rebuiltHash !== hash) {
-    const problem = `the cluster has hash ${hash} at revision ${revision}, the backup ${rebuiltHash}`
+    const clusterText = `the cluster has hash ${hash} at revision ${revision}`
+    const problem = `${clusterText}, the backup ${rebuiltHash}`
     return { kind: 'different', revision, problem }
   }
   const verification: Verification = { time, history, revision, snapshot: moment.snapshot.file }

@@ -198,7 +198,8 @@ function explainMissingTime(result: Exclude<TimeLookup, { kind: 'found' }>): str
   if (result.kind === 'tooEarly') return `it begins at ${formatLocalTime(result.first)}`
   if (result.kind === 'tooLate') return `it ends at ${formatLocalTime(result.last)}`
   const { before, after } = result
-  const span = `from ${formatLocalTime(before.time)} to ${formatLocalTime(after.time)} the backup was not running`
+  const interval = `from ${formatLocalTime(before.time)} to ${formatLocalTime(after.time)}`
+  const span = `${interval} the backup was not running`
   return `${span}; the nearest moments are @${before.revision} before and @${after.revision} after`
 }
 

@@ -51,7 +51,8 @@ export async function openExportFolder(options: FolderOptions): Promise<ExportSo
     throw new SourceError(`${folder} contains no key files`)
   if (!mayLackFiles && entries.length < metadata.count) {
     const problem = `${folder} has ${entries.length} of the ${metadata.count} keys of the export`
-    const advice = `set "count" in ${path.join(folder, metadataFileName)} if you removed some on purpose`
+    const metadataFile = path.join(folder, metadataFileName)
+    const advice = `set "count" in ${metadataFile} if you removed some on purpose`
     throw new SourceError(`${problem}; ${advice}`)
   }
   const readKeyValue = async ({ key, file }: KeyFile): Promise<KeyValueView> => {
@@ -157,7 +158,7 @@ async function findKeyFiles(
     for (let at = 0; at < names.length; at += batchMax) {
       const batch = names.slice(at, at + batchMax).map((name) => [...parents, name])
       const kinds = await Promise.all(
-        batch.map((segments) => checkEntry(files, folder, { top: realRoot, place: segments })),
+        batch.map((segments) => checkEntry(files, folder, { realRoot, segments })),
       )
       for (const [index, segments] of batch.entries()) {
         if (kinds[index] === 'folder') await walk(segments)
@@ -183,7 +184,7 @@ const valueBytesMax = 64 * 1024 * 1024
 async function checkEntry(
   files: Files,
   folder: string,
-  { top: realRoot, place: segments }: { top: string; place: readonly string[] },
+  { realRoot, segments }: { realRoot: string; segments: readonly string[] },
 ): Promise<'folder' | 'file'> {
   const file = path.join(folder, ...segments)
   const stats = await files.stat(file)

@@ -102,6 +102,7 @@ async function openFileSource(
 function clusterTimeMessage(spec: SourceSpec): string {
   const cluster = otherClusterOf(spec)
   const name = cluster === undefined ? 'this cluster' : clusterName(cluster)
+  const problem = `${name} can be read at a revision, but not at a time`
   const advice = 'name its backup, as in --from FOLDER@14:05, or tie it to a context'
-  return `${name} can be read at a revision, but not at a time: ${advice}: context set NAME --backup FOLDER`
+  return `${problem}: ${advice}: context set NAME --backup FOLDER`
 }

@@ -158,10 +158,11 @@ export class UndoWriter {
  */
 function formatEntry({ key, before, isDeleted }: UndoEntry, revision: number): string {
   const { value, lease = 0n } = before ?? {}
+  const keyField = formatBytesField('key', key)
   const deletedField = isDeleted ? ',"isDeleted":true' : ''
   const valueField = value === undefined ? '' : `,${formatBytesField('value', value)}`
   const leaseField = lease === 0n ? '' : `,"lease":"${BigInt.asUintN(64, lease).toString(16)}"`
-  return `{${formatBytesField('key', key)},"revision":${revision}${deletedField}${valueField}${leaseField}}`
+  return `{${keyField},"revision":${revision}${deletedField}${valueField}${leaseField}}`
 }
 
 const formatBytesField = (name: string, bytes: Buffer): string =>

@@ -1,4 +1,4 @@
-// secretbox.ts: decrypts NaCl's secretbox (XSalsa20 and Poly1305), which node:crypto lacks.
+// This module decrypts NaCl's secretbox (XSalsa20 and Poly1305), which node:crypto lacks.
 import { xsalsa20poly1305 } from '@noble/ciphers/salsa.js'
 
 const nonceBytes = 24

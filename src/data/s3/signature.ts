@@ -52,8 +52,9 @@ export function signedHeaders(
   ].join('\n')
   const signingKey = scope.reduce<string | Buffer>(hmac, `AWS4${secretAccessKey}`)
   const credential = `Credential=${accessKeyId}/${scope.join('/')}`
+  const signedHeaders = `SignedHeaders=${signedHeaderNames}`
   const signature = `Signature=${hmac(signingKey, stringToSign).toString('hex')}`
-  const authorization = `AWS4-HMAC-SHA256 ${credential}, SignedHeaders=${signedHeaderNames}, ${signature}`
+  const authorization = `AWS4-HMAC-SHA256 ${credential}, ${signedHeaders}, ${signature}`
   return { ...allHeaders, authorization }
 }
 

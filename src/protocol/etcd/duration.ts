@@ -1,8 +1,9 @@
-// duration.ts: formats durations as Go does, and parses them for flags, moments and the client.
+// This module formats and parses durations in Go's syntax, such as `1h30m`. Flags, points in time
+// such as `@20m`, and the client library all use it.
 //
-// Below a second the largest unit that leaves a whole part (ns, µs, ms); from a second on hours,
-// minutes and seconds, where smaller units are kept although zero (1h0m0s). Fractions are exact
-// and without trailing zeros.
+// A duration below one second is formatted in the largest unit (ns, µs or ms) that gives a nonzero
+// integer part. A longer one is formatted as hours, minutes and seconds, and keeps the smaller
+// units even if they are zero (1h0m0s). Fractions are exact and have no trailing zeros.
 
 const nsPerMicro = 1_000n
 const nsPerMilli = 1_000_000n
@@ -32,7 +33,7 @@ function formatDecimal(value: bigint, unit: bigint): string {
   return fraction === '' ? `${value / unit}` : `${value / unit}.${fraction}`
 }
 
-/** Milliseconds per unit. */
+/** The number of milliseconds in each unit, by suffix. */
 type DurationUnits = Readonly<Record<string, number>>
 
 /** The units of Go's time.ParseDuration, for the flags of etcd and etcdctl. */
@@ -47,7 +48,7 @@ export const goUnits: DurationUnits = {
   h: 3_600_000,
 }
 
-/** Everything that is tsctl's own also takes days and weeks. */
+/** The units for tsctl's own flags and options, which also accept days and weeks. */
 export const tsctlUnits: DurationUnits = { ...goUnits, d: 86_400_000, w: 604_800_000 }
 
 export type ParsedDuration =
@@ -57,23 +58,22 @@ export type ParsedDuration =
 
 /** Parses Go's grammar: an optional sign, then `0` or numbers with units: `1h30m` or `1.5s`. */
 export function parseDuration(text: string, msPerUnit: DurationUnits): ParsedDuration {
-  let minutesAndSeconds = text.replace(/^[+-]/, '')
-  if (minutesAndSeconds === '0') return { kind: 'valid', ms: 0 }
+  let remaining = text.replace(/^[+-]/, '')
+  if (remaining === '0') return { kind: 'valid', ms: 0 }
   let ms = 0
   do {
-    const [part = '', number = '', unit = ''] =
-      /^([0-9]*\.?[0-9]*)([^0-9.]*)/.exec(minutesAndSeconds) ?? []
+    const [part = '', number = '', unit = ''] = /^([0-9]*\.?[0-9]*)([^0-9.]*)/.exec(remaining) ?? []
     if (!/[0-9]/.test(number)) return { kind: 'invalid' }
     if (unit === '') return { kind: 'missingUnit' }
     const scale = Object.hasOwn(msPerUnit, unit) ? msPerUnit[unit] : undefined
     if (scale === undefined) return { kind: 'unknownUnit', unit }
     ms += Number(number) * scale
-    minutesAndSeconds = minutesAndSeconds.slice(part.length)
-  } while (minutesAndSeconds !== '')
+    remaining = remaining.slice(part.length)
+  } while (remaining !== '')
   return { kind: 'valid', ms: text.startsWith('-') ? -ms : ms }
 }
 
-/** Milliseconds of a duration that has a unit and no sign; undefined for any other text. */
+/** Returns the milliseconds of a duration with a unit and no sign, or undefined for other text. */
 export function unsignedDurationMs(text: string): number | undefined {
   if (text === '0' || /^[+-]/.test(text)) return undefined
   const parsed = parseDuration(text, tsctlUnits)

@@ -1,7 +1,8 @@
 // This module converts failures into the errors that the client library throws. There are three
 // classes, each with a `code`:
 //
-//   EtcdError        etcd rejected the request; it had no effect unless the message states otherwise
+//   EtcdError        etcd rejected the request; it had no effect unless the message states
+//                    otherwise
 //   TimeoutError     no response arrived within the timeout
 //   ConnectionError  the connection was lost or could not be established
 //

@@ -67,7 +67,8 @@ export function toKeyRange(prefix: Buffer, keys: Keys): KeyRange {
 export const callLabel = (operation: string, keys: Keys) => (): string => {
   const quote = (key: Data) => JSON.stringify(toBuffer(key).toString())
   if (!isKeyInterval(keys)) return `${operation} ${quote(keys)}`
-  return `${operation} from ${quote(keys.from)}${keys.to === undefined ? '' : ` to ${quote(keys.to)}`}`
+  const upperBound = keys.to === undefined ? '' : ` to ${quote(keys.to)}`
+  return `${operation} from ${quote(keys.from)}${upperBound}`
 }
 
 /**

@@ -123,7 +123,7 @@ export class PackedMap<T> {
    * Yields each key with a cursor that is valid until the next modification. As with a Map, the map
    * may be modified during iteration.
    */
-  *[Symbol.iterator](): IterableIterator<[key: string, place: PageCursor<T>]> {
+  *[Symbol.iterator](): IterableIterator<[key: string, cursor: PageCursor<T>]> {
     let cursor = this.#page(0).seek('')
     for (let index = 0; ; ) {
       if (cursor.isEnd) {

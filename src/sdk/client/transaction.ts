@@ -88,7 +88,7 @@ export class Transaction {
   }
 
   /** Adds the operations to run if all conditions hold. */
-  // biome-ignore lint/suspicious/noThenProperty: see below how an `await` is told apart.
+  // biome-ignore lint/suspicious/noThenProperty: the body detects an accidental `await`.
   then(add: (operations: Operations) => unknown, rejected?: unknown): this {
     // `await` calls then() with two functions, which means that the caller forgot commit().
     if (rejected !== undefined) {

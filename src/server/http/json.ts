@@ -108,8 +108,8 @@ function parseInteger(
 function invalidValueError(name: string, value: Json): RpcError {
   const description =
     value instanceof Map ? 'an object' : Array.isArray(value) ? 'a list' : String(value)
-  const isString = typeof value === 'string'
-  const message = `invalid value for field ${name}: ${isString ? encodeJsonString(value) : description}`
+  const valueText = typeof value === 'string' ? encodeJsonString(value) : description
+  const message = `invalid value for field ${name}: ${valueText}`
   return new RpcError(Status.invalidArgument, message)
 }
 

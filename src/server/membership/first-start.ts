@@ -86,8 +86,8 @@ const hasStarted = ({ clientUrls }: MemberRecord): boolean => clientUrls.length 
 /** Returns the error for a member that has lost its data. The message begins with etcd's text. */
 export function alreadyBootstrappedError(id: bigint): ConfigError {
   return new ConfigError(
-    `member ${formatMemberHex(id)} has already been bootstrapped, but its data is missing; remove it ` +
-      'from the cluster, add it again, and start it on an empty directory with ' +
+    `member ${formatMemberHex(id)} has already been bootstrapped, but its data is missing; ` +
+      'remove it from the cluster, add it again, and start it on an empty directory with ' +
       '--initial-cluster-state=existing',
   )
 }

@@ -249,6 +249,7 @@ function checkConfig(config: RaftConfig): void {
   assert(id !== noMember, 'member ID must not be 0, which means nobody')
   assert(
     heartbeatTicks > 0 && electionTicks > heartbeatTicks,
-    `electionTicks ${electionTicks} must exceed heartbeatTicks ${heartbeatTicks}, which must be positive`,
+    `electionTicks ${electionTicks} must exceed heartbeatTicks ${heartbeatTicks}, ` +
+      'which must be positive',
   )
 }

@@ -205,7 +205,8 @@ const firstVersionWithDowngrade = '3.5.0'
 function checkDowngradeSupported(deps: ServiceDeps): void {
   if (compareVersions(currentClusterVersion(deps), firstVersionWithDowngrade) >= 0) return
   const problem =
-    'a cluster with members before 3.5 cannot be downgraded: those versions do not support downgrades'
+    'a cluster with members before 3.5 cannot be downgraded: ' +
+    'those versions do not support downgrades'
   throw new RpcError(Status.unimplemented, problem)
 }
 

@@ -167,7 +167,8 @@ export async function peerTls(
   const isSelfSigned = peerAutoTls && certFile === undefined && keyFile === undefined
   if (isSelfSigned && peerTrustedCaFile !== undefined) {
     throw new ConfigError(
-      '--peer-trusted-ca-file needs --peer-cert-file: certificates from --peer-auto-tls are not signed by a CA',
+      '--peer-trusted-ca-file needs --peer-cert-file: ' +
+        'certificates from --peer-auto-tls are not signed by a CA',
     )
   }
   return portTls(config, platform, {

@@ -55,7 +55,8 @@ export function* bcryptSteps(
 
 /** Formats a hash in the `$2a$` form that etcd writes and reads. */
 export function formatHash({ cost, salt, digest }: BcryptHash): string {
-  return `$2a$${String(cost).padStart(2, '0')}$${encodeBcryptBase64(salt)}${encodeBcryptBase64(digest)}`
+  const paddedCost = String(cost).padStart(2, '0')
+  return `$2a$${paddedCost}$${encodeBcryptBase64(salt)}${encodeBcryptBase64(digest)}`
 }
 
 export function parseHash(text: string): BcryptHash | undefined {

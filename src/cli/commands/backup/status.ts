@@ -38,7 +38,8 @@ export const statusCommand = defineCommand({
     if (maxLagMs === undefined || (lagMs !== undefined && lagMs <= maxLagMs)) return
     const state =
       reached === undefined ? 'has not started' : `ends at ${formatLocalTime(reached.time)}`
-    const message = `the backup ${state}: check that \`backup follow\` is running and can reach the cluster`
+    const advice = 'check that `backup follow` is running and can reach the cluster'
+    const message = `the backup ${state}: ${advice}`
     throw new CommandError(message, { exitCode: 1 })
   },
 })

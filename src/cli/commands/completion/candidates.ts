@@ -48,7 +48,7 @@ export async function printCandidates(
   args: readonly string[],
 ): Promise<void> {
   try {
-    const line = rejoinArgs(args).map((word) => word.replace(/['"]/g, ''))
+    const line = rejoinArgs(args).map((arg) => arg.replace(/['"]/g, ''))
     line.push((line.pop() ?? '').replace(/\*$/, ''))
     const { flagPrefix, candidates, resolved } = await completionsFor(line, table, ctx.program)
     const partial = (line.at(-1) ?? '').slice(flagPrefix.length)
@@ -85,7 +85,7 @@ async function lookUpCandidates(
 ): Promise<readonly Candidate[]> {
   if (kind === 'contexts' || kind === 'sources') {
     const { names } = await readContexts(locateContextsFile(ctx.env))
-    return names.map((word) => ({ value: word }))
+    return names.map((value) => ({ value }))
   }
   const timeoutMs = lookupTimeoutMs(ctx.env)
   if (timeoutMs === 0) return []
@@ -146,8 +146,8 @@ const separator = '/'.charCodeAt(0)
  *     /ap        /app/              (not the million keys under it)
  *     /app/m     /app/mode  /app/more/
  *
- * `ListingPlanner` skips over prefixes with many keys and probes several ranges at once, so this takes
- * only a few small requests to one member, however many keys there are.
+ * `ListingPlanner` skips over prefixes with many keys and probes several ranges at once, so this
+ * takes only a few small requests to one member, however many keys there are.
  */
 export async function completeKey(
   partial: Buffer,

@@ -48,7 +48,9 @@ export async function kubeadmFields(location: string, files: Files): Promise<Con
   )
   if (manifest !== undefined) return fieldsFromManifest(manifest, files)
   if (stat === undefined) throw new UsageError(`${location} does not exist`, 1)
-  const missingFiles = `no ca.crt with a client certificate beside it, no ${etcdManifest} and no ${apiServerManifest}`
+  const missingFiles =
+    `no ca.crt with a client certificate beside it, ` +
+    `no ${etcdManifest} and no ${apiServerManifest}`
   throw new UsageError(`${location} has ${missingFiles}: is this a kubeadm control plane node?`, 1)
 }
 

@@ -116,7 +116,8 @@ function describeCertificateChain({ chain }: PortInfo): string {
   const names = (server.subjectAltName ?? '').replace(/DNS:|IP Address:/g, '')
   const signers = issuers.map(({ subject }) => oneLine(subject))
   const signedBy = signers.length > 0 ? signers.join(', ') : oneLine(server.issuer)
-  return `certificate for ${names}, valid until ${formatDate(server.validTo)}, signed by ${signedBy}`
+  const expiry = formatDate(server.validTo)
+  return `certificate for ${names}, valid until ${expiry}, signed by ${signedBy}`
 }
 
 const oneLine = (name: string | undefined): string => (name ?? '').replace(/\n/g, ', ')

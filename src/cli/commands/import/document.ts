@@ -93,7 +93,11 @@ const valueBytes = (value: ScalarNode | ListNode): Buffer =>
 function toJson(value: DocumentNode): string {
   if (value.kind === 'text') return value.literal ?? JSON.stringify(value.text)
   if (value.kind === 'list') return `[${value.items.map(toJson)}]`
-  return `{${Array.from(value.values, ([name, child]) => `${JSON.stringify(name)}:${toJson(child)}`)}}`
+  const members = Array.from(
+    value.values,
+    ([name, child]) => `${JSON.stringify(name)}:${toJson(child)}`,
+  )
+  return `{${members}}`
 }
 
 /**

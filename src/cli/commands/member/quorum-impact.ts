@@ -77,6 +77,7 @@ function describeQuorum(
     ? 'the cluster cannot accept writes'
     : describeTolerance(healthy - needed)
   const healthyText = `${healthy} ${healthy === 1 ? 'is' : 'are'} healthy`
-  const text = `With ${count} voting members the quorum is ${needed}, and ${healthyText}: ${consequence}${untilSuffix}`
+  const quorumText = `With ${count} voting members the quorum is ${needed}`
+  const text = `${quorumText}, and ${healthyText}: ${consequence}${untilSuffix}`
   return { text, losesQuorum }
 }

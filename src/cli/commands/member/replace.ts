@@ -45,9 +45,8 @@ export async function replaceMember(ctx: CommandContext, options: ReplaceOptions
   const addResponse = await addLearnerWithRetry(ctx, connection, peerUrlList).catch((error) => {
     const args = ['member', 'add', name, '--learner', '--peer-urls', peerUrls]
     const addCommand = formatSuggestedCommand(args, ctx, { endpoints })
-    ctx.warn(
-      `The old member was removed, but the new one was not added. To add it, run:\n  ${addCommand}\n`,
-    )
+    const problem = 'The old member was removed, but the new one was not added.'
+    ctx.warn(`${problem} To add it, run:\n  ${addCommand}\n`)
     throw error
   })
   // Print only after both changes, because a closed output or an unsupported format would abort the

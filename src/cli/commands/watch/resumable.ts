@@ -164,7 +164,8 @@ async function* resumeWatch(
   const startRevision = String(revision + 1n)
   const clusterRevision = await currentRevision(ctx, params)
   if (clusterRevision < revision) {
-    const reason = `the cluster was restored: it is at revision ${clusterRevision}, before ${revision}`
+    const evidence = `it is at revision ${clusterRevision}, before ${revision}`
+    const reason = `the cluster was restored: ${evidence}`
     return { reason, isRestored: true }
   }
   let skipCount = checkpoint.extraEvents

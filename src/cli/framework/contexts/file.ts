@@ -124,7 +124,8 @@ async function parseContexts(
     context(name, isExplicit) {
       if (!Object.hasOwn(contextsByName, name)) {
         if (!isExplicit) {
-          const message = `the current context ${name} does not exist; the file has ${formatNames(names)}`
+          const available = `the file has ${formatNames(names)}`
+          const message = `the current context ${name} does not exist; ${available}`
           throw configError(file, document.lineOf(['current']), message)
         }
         throw new UsageError(`no context ${name} in ${file}; it has ${formatNames(names)}`, 1)

@@ -30,7 +30,7 @@ export function renderListPane(state: State, { columns, height }: PaneSize): Sty
     if (isSelected && focus === 'list') {
       return [['chosen', fitToWidth(`${cursorMark}${text}  ${summary}`, columns)]]
     }
-    return [cursorMark, name.isDirectory ? ['door', text] : text, '  ', ['faint', summary]]
+    return [cursorMark, name.isDirectory ? ['heading', text] : text, '  ', ['faint', summary]]
   })
   const isAtEnd = cursor.top + names.length >= list.names.length
   if (search === undefined && list.hasMore && isAtEnd && names.length < height) {

@@ -51,7 +51,8 @@ export function sourceLines(state: State, selectedIndex: number): readonly Style
       ]
       const columns = Math.min(48, Math.max(...names.map(([name]) => name.length)))
       const lines = names.map(([name, description], index): StyledLine => {
-        const line = `${index === selectedIndex ? '▸' : ' '} ${fitToWidth(name, columns)}  ${description}`
+        const cursorMark = index === selectedIndex ? '▸' : ' '
+        const line = `${cursorMark} ${fitToWidth(name, columns)}  ${description}`
         return [index === selectedIndex ? ['chosen', line] : line]
       })
       return problem === undefined ? lines : [...lines, [' ', ['bad', problem]]]
@@ -78,13 +79,15 @@ function spaceLines(
   const width = Math.max(12, columns - barColumns - 32)
   const lines = names.map(({ name, keyCount, bytes }): StyledLine => {
     const bar = '█'.repeat(Math.round((bytes / largest) * barColumns))
-    const metrics = `${formatSize(bytes).padStart(8)} ${formatCount(keyCount, 'key').padStart(16)}  `
+    const size = formatSize(bytes).padStart(8)
+    const metrics = `${size} ${formatCount(keyCount, 'key').padStart(16)}  `
     return [` ${fitToWidth(name.slice(prefix.length), width)}`, metrics, ['changed', bar]]
   })
   const rest =
     remainingKeys === 0 ? [] : [[` and ${formatCount(remainingKeys, 'key')} in smaller names`]]
-  const heading = `${prefix || 'All keys'}  ${formatSize(total.bytes)}  ${formatCount(total.keyCount, 'key')}`
-  return [[' ', ['door', heading]], [], ...lines, ...rest]
+  const totals = `${formatSize(total.bytes)}  ${formatCount(total.keyCount, 'key')}`
+  const heading = `${prefix || 'All keys'}  ${totals}`
+  return [[' ', ['heading', heading]], [], ...lines, ...rest]
 }
 
 function clusterLines({ verdict, state, members, samples }: ClusterHealth): StyledLine[] {
@@ -172,20 +175,20 @@ function accessLines({ isEnabled, problem, users, roles, leases }: AccessOvervie
     return `${permission} ${grant.range === '' ? 'everything' : grant.range}`
   }
   return [
-    [' ', ['door', `Authentication is ${authStatus}`]],
+    [' ', ['heading', `Authentication is ${authStatus}`]],
     ...(problem === undefined ? [] : [[' ', ['bad', problem]] as const]),
     [],
-    [' ', ['door', formatCount(users.length, 'user')]],
+    [' ', ['heading', formatCount(users.length, 'user')]],
     ...users.map(({ name, roles: userRoles }) => [
       ` ${fitToWidth(name, 24)} ${userRoles.join(', ')}`,
     ]),
     [],
-    [' ', ['door', formatCount(roles.length, 'role')]],
+    [' ', ['heading', formatCount(roles.length, 'role')]],
     ...roles.map(({ name, grants }) => [
       ` ${fitToWidth(name, 24)} ${grants.map(grantText).join('; ')}`,
     ]),
     [],
-    [' ', ['door', formatCount(leases.length, 'lease')]],
+    [' ', ['heading', formatCount(leases.length, 'lease')]],
     ...leases.map(({ id, secondsLeft, keys }) => [
       ` ${fitToWidth(id, 24)} ${fitToWidth(formatDuration(secondsLeft), 12)} ${keys.join(', ')}`,
     ]),

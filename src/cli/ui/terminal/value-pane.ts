@@ -36,7 +36,7 @@ function directoryLines(state: State, prefix: string, { columns }: PaneSize): St
   if (problem !== undefined) return problemLines(problem, columns)
   return (result?.names ?? []).map(({ path, isDirectory }) => {
     const name = path.slice(prefix.length)
-    return [isDirectory ? ['door', name] : name]
+    return [isDirectory ? ['heading', name] : name]
   })
 }
 
@@ -75,7 +75,7 @@ function keyHeader(key: string, value: ValueDetails | undefined, columns: number
       : [value.kind, formatSize(value.size), `revision ${value.revision}`]
           .concat(value.lease === undefined ? [] : [`lease ${value.lease.id}`])
           .join('  ')
-  return alignLeftAndRight([['door', key]], [['faint', metadata]], columns)
+  return alignLeftAndRight([['heading', key]], [['faint', metadata]], columns)
 }
 
 /**
@@ -141,7 +141,7 @@ function historyLines(state: State, history: KeyHistory, height: number): Styled
       ? ', older ones are compacted'
       : ''
   const heading: StyledLine = [
-    ['door', 'History'],
+    ['heading', 'History'],
     ['faint', `  ${formatCount(changes.length, 'change')}${olderNote}`],
   ]
   const revisionWidth = String(changes[0]?.revision ?? 0).length

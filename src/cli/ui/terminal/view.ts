@@ -96,7 +96,7 @@ function planLines(plan: Plan): StyledLine[] {
   const { title, items, undoableWrites, deleted, notes, refusal } = plan
   const omittedCount = undoableWrites + deleted - items.length
   return [
-    [' ', ['door', title]],
+    [' ', ['heading', title]],
     [],
     ...items.map(({ key, mark, summary }): StyledLine => {
       return [' ', changeSymbols[mark], ` ${key}  `, ['faint', summary]]
@@ -115,7 +115,7 @@ function renderHeader(state: State): StyledLine {
   const { sessionInfo, at, revision, size } = state
   const { result: cluster } = cachedResult(state, 'cluster', {})
   const left: StyledLine = [
-    [' ', ['door', sessionInfo.name]],
+    [' ', ['heading', sessionInfo.name]],
     cluster === undefined
       ? []
       : ['   ', [healthStyles[cluster.state], cluster.verdict.split(',')[0]] as const],
@@ -183,7 +183,7 @@ const hints = '? help  / find  h history  e edit  n new  d delete  u undo  D dif
 function renderFooter(state: State): { line: StyledLine; caret?: number } {
   const { input, plan, message } = state
   if (input !== undefined) return promptLine(input, state.size.columns)
-  if (plan !== undefined) return { line: [' ', ['door', confirmationPrompt(plan)]] }
+  if (plan !== undefined) return { line: [' ', ['heading', confirmationPrompt(plan)]] }
   return { line: [message === undefined ? ['faint', ` ${hints}`] : ` ${message}`] }
 }
 

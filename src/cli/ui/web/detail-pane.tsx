@@ -212,7 +212,7 @@ function ValueContent({
           ))}
         </div>
       )}
-      {/* biome-ignore lint/a11y/noNoninteractiveTabindex: it must be focusable to scroll by keyboard. */}
+      {/* biome-ignore lint/a11y/noNoninteractiveTabindex: keyboard scrolling needs focus. */}
       <section class="shown" tabIndex={0} aria-label="The value">
         {isComparing ? (
           difference !== undefined && <DiffView difference={difference} />

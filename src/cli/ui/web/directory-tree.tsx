@@ -146,7 +146,7 @@ function TreeNode({
     >
       {onToggle !== undefined && (
         // biome-ignore lint/a11y/useKeyWithClickEvents: the tree handles keyboard events.
-        // biome-ignore lint/a11y/noStaticElementInteractions: the enclosing tree item is interactive.
+        // biome-ignore lint/a11y/noStaticElementInteractions: its tree item is interactive.
         <span
           class="turn"
           onClick={(event) => {

@@ -210,7 +210,8 @@ function App({ sessionInfo, openSource }: AppProps): JSX.Element {
     return () => removeEventListener('keydown', onKeyDown)
   }, [])
   useEffect(() => {
-    document.title = `${escapeInvisible(route.key ?? (route.in || 'tsctl'))} · ${escapeInvisible(sessionInfo.name)}`
+    const subject = route.key ?? (route.in || 'tsctl')
+    document.title = `${escapeInvisible(subject)} · ${escapeInvisible(sessionInfo.name)}`
   }, [route.key, route.in, sessionInfo.name])
   const hasTimeline = (route.view === 'keys' || route.view === 'space') && sessionInfo.revision > 0
   return (
@@ -232,7 +233,8 @@ function formatWriteResult({ undoableWrites, deleted, skippedKeys }: WriteResult
     skippedKeys.length === 0
       ? ''
       : `; ${formatCount(skippedKeys.length, 'key')} skipped (changed concurrently or not writable)`
-  return `${formatCount(changedCount, 'key')} ${undoableWrites === 0 ? 'deleted' : 'written'}${skippedNote}. u undoes it`
+  const verb = undoableWrites === 0 ? 'deleted' : 'written'
+  return `${formatCount(changedCount, 'key')} ${verb}${skippedNote}. u undoes it`
 }
 
 function CurrentView(): JSX.Element {
@@ -361,7 +363,8 @@ function SessionLoader({
   if (firstResult.current !== undefined)
     return <App sessionInfo={firstResult.current} openSource={openSource} />
   if (error === undefined) {
-    const waitingText = `Waiting for ${source === undefined ? 'the cluster' : escapeInvisible(source)}…`
+    const sourceName = source === undefined ? 'the cluster' : escapeInvisible(source)
+    const waitingText = `Waiting for ${sourceName}…`
     return <main class="blank">{isSlow && <p class="dim">{waitingText}</p>}</main>
   }
   return <UnavailablePage source={source} error={error} openSource={openSource} />

@@ -33,7 +33,7 @@ export function PlanView(): JSX.Element {
       </header>
       {plan !== undefined && <p class="facts">{summarizePlan(plan)} · nothing is written yet</p>}
       {isSlow && <p class="late">Looking at what is there…</p>}
-      {/* biome-ignore lint/a11y/noNoninteractiveTabindex: it must be focusable to scroll by keyboard. */}
+      {/* biome-ignore lint/a11y/noNoninteractiveTabindex: keyboard scrolling needs focus. */}
       <section class="shown" ref={container} tabIndex={0} aria-label="Keys that would change">
         {error === undefined ? (
           <PlanItems plan={plan} />

@@ -54,7 +54,7 @@ function useViewport(container: { readonly current: HTMLElement | null }) {
   useEffect(() => setVisibleRange(first, last), [first, last, setVisibleRange])
   const listId = JSON.stringify([route.in, route.find, route.isOnlyChanged])
   const selectionId = JSON.stringify([listId, route.at, route.key])
-  const lastScrolled = useRef({ list: '', place: '' })
+  const lastScrolled = useRef({ list: '', selection: '' })
   useLayoutEffect(() => {
     if (!isLoaded) return
     // The first list keeps its initial offset, which centers the selected row. A different list
@@ -62,12 +62,12 @@ function useViewport(container: { readonly current: HTMLElement | null }) {
     let targetTop = ['', listId].includes(lastScrolled.current.list) ? top : 0
     lastScrolled.current.list = listId
     // Scroll to the selected row only once, so that the user can scroll away from it.
-    if (selectedIndex !== undefined && lastScrolled.current.place !== selectionId) {
+    if (selectedIndex !== undefined && lastScrolled.current.selection !== selectionId) {
       targetTop = scrollTopToReveal(selectedIndex, {
         top: targetTop,
         height: container.current?.clientHeight ?? height,
       })
-      lastScrolled.current.place = selectionId
+      lastScrolled.current.selection = selectionId
     }
     scrollTo(targetTop)
   }, [selectionId, selectedIndex === undefined, isLoaded])

@@ -52,7 +52,8 @@ export function SourcePicker({ current, onSelect }: SourcePickerProps): JSX.Elem
         renderChoice(folder, [
           span === undefined
             ? 'cannot be read'
-            : `${contextName} since ${formatTime(span.from, Date.now())}, last ${formatAge(span.to, Date.now())}`,
+            : `${contextName} since ${formatTime(span.from, Date.now())}, ` +
+              `last ${formatAge(span.to, Date.now())}`,
         ]),
       )}
       {problem !== undefined && <p class="bad wrap">{escapeInvisible(problem)}</p>}

@@ -87,7 +87,8 @@ function OldRevisionsButton({
       )
       .finally(() => setDownloading(false))
   }
-  const downloadText = `${formatSize(bytes)} from ${escapeInvisible(name)}, ${role === 'leader' ? 'the' : 'a'} ${role}`
+  const article = role === 'leader' ? 'the' : 'a'
+  const downloadText = `${formatSize(bytes)} from ${escapeInvisible(name)}, ${article} ${role}`
   return (
     <>
       {revision !== undefined && <span class="dim">as at revision {revision}</span>}
@@ -229,7 +230,8 @@ function Treemap({ result: { names, rest } }: { result: SpaceResult }): JSX.Elem
 
 function tileTooltip({ name, bytes, keyCount, pastBytes }: Usage): string {
   const oldRevisionsText = pastBytes ? `\n${formatSize(pastBytes)} in old revisions` : ''
-  return `${escapeInvisible(name)}\n${formatSize(bytes)} in ${formatKeyCount(keyCount)}${oldRevisionsText}`
+  const sizeText = `${formatSize(bytes)} in ${formatKeyCount(keyCount)}`
+  return `${escapeInvisible(name)}\n${sizeText}${oldRevisionsText}`
 }
 
 function UsageList({ result: { names, rest } }: { result: SpaceResult }): JSX.Element {

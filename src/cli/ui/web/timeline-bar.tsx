@@ -81,6 +81,8 @@ function TimelineSlider({ timeline }: { timeline: Timeline }): JSX.Element {
     const text = formatMoment(String(revision), timeline, Date.now())
     return text.startsWith('revision') ? text : `${revision}  ${text}`
   }
+  const tooltipLeft = (revision: number): number =>
+    Math.max(0, Math.min(width - 110, positionOf(scale, revision) - 40))
   return (
     <div
       class="scale"
@@ -105,12 +107,7 @@ function TimelineSlider({ timeline }: { timeline: Timeline }): JSX.Element {
     >
       <Ticks timeline={timeline} scale={scale} changes={changes} at={at} />
       {hoveredRevision !== undefined && (
-        <span
-          class="tip"
-          style={{
-            left: `${Math.max(0, Math.min(width - 110, positionOf(scale, hoveredRevision) - 40))}px`,
-          }}
-        >
+        <span class="tip" style={{ left: `${tooltipLeft(hoveredRevision)}px` }}>
           {hoveredRevision >= newest ? 'now' : revisionLabel(hoveredRevision)}
         </span>
       )}

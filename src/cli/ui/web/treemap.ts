@@ -20,7 +20,7 @@ export function layOutTreemap<T>(
   items: readonly T[],
   sizeOf: (item: T) => number,
   { width, height }: Pick<Rectangle, 'width' | 'height'>,
-): (readonly [thing: T, place: Rectangle])[] {
+): (readonly [item: T, bounds: Rectangle])[] {
   const total = items.reduce((areaSum, item) => areaSum + sizeOf(item), 0)
   if (total <= 0 || width < 2 || height < 2) return []
   const area = (item: T): number => (sizeOf(item) * width * height) / total
