@@ -12,11 +12,11 @@ export interface ChangeStreamOptions {
   signal?: AbortSignal | undefined
   /**
    * Lets the server split large responses into fragments. Otherwise responses above
-   * `responseMaxBytes` are rejected. Use it only when needed, because etcd's fragmenting takes
+   * `answerMaxBytes` are rejected. Use it only when needed, because etcd's fragmenting takes
    * quadratic time in the number of events.
    */
   isFragmented: boolean
-  responseMaxBytes: number
+  answerMaxBytes: number
 }
 
 export interface ChangeStream {
@@ -30,16 +30,16 @@ export interface ChangeStream {
   answers(): AsyncGenerator<ParsedWatchResponse, void, undefined>
 }
 
-/** Thrown when an unfragmented response exceeds `responseMaxBytes`. */
+/** Thrown when an unfragmented response exceeds `answerMaxBytes`. */
 export class LargeAnswerError extends Error {
   override readonly name = 'LargeAnswerError'
 }
 
 export function openChangeStream(
   calls: Calls,
-  { signal, isFragmented, responseMaxBytes }: ChangeStreamOptions,
+  { signal, isFragmented, answerMaxBytes }: ChangeStreamOptions,
 ): ChangeStream {
-  const limit = isFragmented ? {} : { receiveMaxBytes: responseMaxBytes }
+  const limit = isFragmented ? {} : { receiveMaxBytes: answerMaxBytes }
   const stream = calls.stream('/etcdserverpb.Watch/Watch', { signal, needsLeader: true, ...limit })
   const send = (request: Parameters<typeof WatchRequest.fromPartial>[0]): void => {
     // The write is not awaited: it only waits for buffer space, and a failure surfaces in the

@@ -230,7 +230,7 @@ class BackupSession {
     const stream = await connection.changeStream({
       signal: this.#signal,
       isFragmented: this.#isFragmented,
-      responseMaxBytes: maxResponseBytes,
+      answerMaxBytes: maxResponseBytes,
     })
     const { last } = this.#position
     const from = this.#pendingChecksums === undefined ? last + 1 : last
